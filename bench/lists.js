@@ -18,8 +18,8 @@ import { lastRelease } from '../tests/harness/releases.js';
 import { cpuSeconds } from '../tests/harness/resource-usage.js';
 import { processScope, tempDir } from '../tests/harness/scope.js';
 import { buildOf } from './cost/measure.js';
+import { evict, recordedObjects } from './objects/objects.js';
 import { numberIn } from './report/processes.js';
-import { evict, recordedObjects } from './size/objects.js';
 
 /**
  * @import { Member } from '../tests/harness/member.js'

@@ -25,11 +25,14 @@ export async function generate(servers, load, generator = commandOf('load')) {
     pid: servers.map(({ process }) => process?.pid),
     ...load,
   };
-  const words = Object.entries(all).map(([name, value]) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}=${value}`);
-  const result = JSON.parse(await outputOf([...generator, ...words], { timeoutMs: 3_600_000 }));
+  const result = JSON.parse(await outputOf([...generator, ...flagsOf(all)], { timeoutMs: 3_600_000 }));
   if (result.errors > 0) throw new Error(`${result.errors} operations failed`);
   return result;
 }
+
+/** @type {(load: object) => string[]} */
+export const flagsOf = (load) =>
+  Object.entries(load).map(([name, value]) => `--${name.replace(/[A-Z]/g, '-$&').toLowerCase()}=${value}`);
 
 /** @type {(values: readonly number[]) => number} */
 export function median(values) {

@@ -42,7 +42,7 @@ export async function waitUntilIdle({ processes, metrics = async () => [] }) {
 export const backlogBytesIn = (page) => Number(/^quorate_db_backlog_bytes (.+)$/m.exec(page)?.[1] ?? 0);
 
 /** @type {(page: string) => boolean} */
-const hasCompressed = (page) => page !== '' && backlogBytesIn(page) <= idleBacklogBytesMax;
+export const hasCompressed = (page) => page !== '' && backlogBytesIn(page) <= idleBacklogBytesMax;
 
 /** @param {string} pid */
 function scheduledMicrosOf(pid) {

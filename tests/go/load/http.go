@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bufio"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 func httpOperation(endpoints []string) call {
 	client := http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: *clients}}
 	value := strings.Repeat("v", *valueSize)
-	encode := func(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
 	return func(caller int, r *rand.Rand, n int64) error {
 		name := key(r.Intn(*keys))
 		if *work == "fill" {
@@ -31,18 +31,56 @@ func httpOperation(endpoints []string) call {
 		default:
 			method, path, body = "POST", "/v3/kv/put", fmt.Sprintf(`{"key":"%s","value":"%s"}`, encode(name), encode(value))
 		}
-		request, err := http.NewRequest(method, "http://"+endpoints[caller%len(endpoints)]+path, strings.NewReader(body))
-		if err != nil {
-			return err
-		}
-		response, err := client.Do(request)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode < 300 {
-			return err
-		}
-		return errors.New(response.Status)
+		return send(&client, method, "http://"+endpoints[caller%len(endpoints)]+path, body)
 	}
+}
+
+// requestOperation sends the request of the flags, with the keys in turn.
+func requestOperation(endpoint string) call {
+	client := http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: *clients, DisableCompression: true}}
+	method, rest, _ := strings.Cut(*request, " ")
+	nextValue := valuesOf(*valueSize)
+	return func(_ int, r *rand.Rand, n int64) error {
+		name, value := key(int(n)%*keys), encode(nextValue(r))
+		// A plain value is text that needs no escaping in a form.
+		text := strings.NewReplacer("+", "-", "/", "_").Replace(value[:*valueSize])
+		fields := strings.NewReplacer("{key}", name, "{value}", text, "{key64}", encode(name), "{value64}", value)
+		path, body, _ := strings.Cut(fields.Replace(rest), " ")
+		return send(&client, method, "http://"+endpoint+path, body)
+	}
+}
+
+func encode(text string) string { return base64.StdEncoding.EncodeToString([]byte(text)) }
+
+func send(client *http.Client, method, url, body string) error {
+	request, err := http.NewRequest(method, url, strings.NewReader(body))
+	if err != nil {
+		return err
+	}
+	if body != "" && strings.Contains(url, "/v2/") {
+		request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if *events > 0 {
+		return readEvents(bufio.NewReader(response.Body))
+	}
+	if _, err := io.Copy(io.Discard, response.Body); err != nil || response.StatusCode < 300 {
+		return err
+	}
+	return errors.New(response.Status)
+}
+
+func readEvents(watch *bufio.Reader) error {
+	for count := 0; count < *events; {
+		line, err := watch.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		count += strings.Count(line, `"kv"`)
+	}
+	return nil
 }

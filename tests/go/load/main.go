@@ -23,8 +23,11 @@ import (
 
 var (
 	endpoint  = flag.String("endpoint", "127.0.0.1:2379", "endpoint, or several separated by commas: connections are spread over them")
-	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases | create-pods | list-pods")
-	system    = flag.String("system", "etcd", "etcd; or consul, json or v2, which can only put, fill and get")
+	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases | create-pods | list-pods, or one of features.go")
+	system    = flag.String("system", "etcd", "etcd; consul, json or v2, which can only put, fill and get; or http, which sends -request")
+	request   = flag.String("request", "", "METHOD PATH [BODY], in which {key} and {value} are replaced, or {key64} and {value64} for base64")
+	events    = flag.Int("events", 0, "the response to -request is a watch, which is read up to this many events")
+	prefix    = flag.String("prefix", "/registry/pods/default/", "of the keys")
 	clients   = flag.Int("clients", 100, "concurrent callers")
 	conns     = flag.Int("connections", 10, "connections they share")
 	seconds   = flag.Float64("seconds", 5, "how long")
@@ -59,6 +62,10 @@ func main() {
 	endpoints := strings.Split(*endpoint, ",")
 	if *system == "consul" {
 		print(drive(consulOperation(endpoints)))
+		return
+	}
+	if *system == "http" {
+		print(drive(requestOperation(endpoints[0])))
 		return
 	}
 	if *system != "etcd" {
@@ -160,7 +167,7 @@ func print(r result) {
 	fmt.Println(string(line))
 }
 
-func key(n int) string { return fmt.Sprintf("/registry/pods/default/%09d", n) }
+func key(n int) string { return fmt.Sprintf("%s%09d", *prefix, n) }
 
 func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
 	nextValue := valuesOf(*valueSize)
@@ -199,8 +206,8 @@ func operation() func(c *clientv3.Client, r *rand.Rand, n int64) error {
 			return err
 		}
 	}
-	log.Fatalf("no such work: %s", *work)
-	return nil
+	feature := featureOperation(*work)
+	return func(c *clientv3.Client, r *rand.Rand, n int64) error { return feature(c, r, int(n)) }
 }
 
 func fillRange(c *clientv3.Client) {

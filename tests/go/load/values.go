@@ -13,9 +13,18 @@ const realisticPoolBytes = 16 << 20
 func valuesOf(size int) func(r *rand.Rand) string {
 	pool := randomValue(size + *valuePool)
 	if *realistic {
-		pool = objectLike(rand.New(rand.NewSource(1)), size+realisticPoolBytes)
+		pool = realisticPool(size)
 	}
 	return func(r *rand.Rand) string { return pool[r.Intn(len(pool)-size+1):][:size] }
+}
+
+var realisticPools = map[int]string{}
+
+func realisticPool(size int) string {
+	if realisticPools[size] == "" {
+		realisticPools[size] = objectLike(rand.New(rand.NewSource(1)), size+realisticPoolBytes)
+	}
+	return realisticPools[size]
 }
 
 func randomValue(size int) string {

@@ -89,7 +89,7 @@ type object struct {
 	revisions []template
 }
 
-// A dataset makes any number of different objects from those of bench/size/record-objects.js.
+// A dataset makes any number of different objects from those of bench/objects/record-objects.js.
 type dataset []*object
 
 func readDataset(path string) (objects dataset) {

@@ -1,5 +1,5 @@
 // @ts-check
-/** What the benchmarks on large sets of Kubernetes objects share. */
+/** The Kubernetes objects that the benchmark of lists stores. */
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ export async function recordedObjects() {
   if (existsSync(recorded)) return recorded;
   goProgram('etcd');
   const env = { PATH: `${kubernetesPrograms()}:${process.env.PATH}`, TEST_BUILT: 'etcd' };
-  const script = join(root, 'bench', 'size', 'record-objects.js');
+  const script = join(root, 'bench', 'objects', 'record-objects.js');
   await outputOf(['unshare', '--net', process.execPath, script, recorded], { env });
   return recorded;
 }

@@ -9,7 +9,7 @@ import { client, ctl, ctlStart, members, proxy, restart, utl } from './row-kinds
 /**
  * @import { Measure } from './row-kinds.js'
  * @import { Load, Stage } from './stages.js'
- * @typedef {Stage & { rows: Record<string, Measure> }} Group
+ * @typedef {Stage & { rows: Record<string, Measure> }} Group Rows that share a stage.
  * @typedef {{ prefix: string, keys: number, valueBytes: number }} Data
  * @typedef {(low: number, high: number) => number} Draw
  */
@@ -31,21 +31,29 @@ export function drawGroups(seed) {
     valueBytes,
   }));
   return [
-    { fill: [filling(few)], rows: { ...readRows(few), ...httpRows(few), ...startRows() } },
-    { rows: merged(writes.map(writeRows)) },
-    { rows: { ...deleteRows(few), ...watchRows(few, draw), ...leaseRows(few, draw), ...serviceRows(few) } },
     ...[manySmall, manyMedium].map((data) => ({
       fill: [filling(data)],
       rows: { ...readRows(data), ...toolRows(data), ...maintenanceRows(data) },
     })),
-    { feature: 'v2', rows: merged(writes.map(v2Rows)) },
-    { members: 3, fill: [filling(few)], rows: merged([...writes.map((data) => basicRows('three members', data))]) },
+    { fill: [filling(few)], rows: { ...readRows(few), ...httpRows(few), ...startRows() } },
+    ...apart({ rows: merged([...writes.map(writeRows), ...writes.map(sustainedRows)]) }),
+    { rows: { ...deleteRows(few), ...watchRows(few, draw), ...leaseRows(few, draw), ...serviceRows(few) } },
+    ...writes.map((data) => ({ feature: /** @type {const} */ ('v2'), rows: v2Rows(data) })),
+    ...writes.map((data) => ({ members: 3, rows: basicRows('three members', data) })),
     .../** @type {const} */ (['tls', 'users', 'quotas', 'backups']).map((feature) => ({
       feature,
       rows: { ...basicRows(`with ${feature}`, few), ...securityRows[feature] },
     })),
   ];
 }
+
+/**
+ * Gives each row a stage of its own. Otherwise one that happens to fill a value file would pay for the compression of what
+ * the rows before it wrote.
+ *
+ * @type {(group: Group) => Group[]}
+ */
+const apart = (group) => Object.entries(group.rows).map(([name, measure]) => ({ ...group, rows: { [name]: measure } }));
 
 /** @type {(tables: Record<string, Measure>[]) => Record<string, Measure>} */
 const merged = (tables) => Object.assign({}, ...tables);
@@ -67,7 +75,7 @@ const http = (data, request, total) => ({ ...data, system: 'http', request, tota
 
 /** @type {(setting: string, data: Data) => Record<string, Measure>} */
 function basicRows(setting, data) {
-  const total = countOf(data, 8000);
+  const total = countOf(data, 8000, 1.5e7);
   return {
     [`grpc: put ${sizeOf(data)}, ${setting}`]: members({ ...data, work: 'put', total }),
     [`grpc: get ${sizeOf(data)}, ${setting}`]: members(
@@ -109,6 +117,13 @@ function writeRows(data) {
     [`client: put ${size}`]: client({ ...put, total: countOf(data, 20_000, 1e8) }),
     [`client: compare, put and get ${size}`]: client({ ...put, work: 'txn', total: countOf(data, 20_000, 6e7) }),
   };
+}
+
+/** @type {(data: Data) => Record<string, Measure>} Each run fills two value files, so two are compressed. */
+function sustainedRows(data) {
+  const keys = Math.ceil(2 ** 27 / (data.valueBytes + 60));
+  const load = data.valueBytes < 1000 ? filling({ ...data, keys }) : { ...data, keys, work: 'fill', total: keys };
+  return { [`grpc: write 128 MiB in values of ${sizeOf(data)}`]: members(load) };
 }
 
 /** @type {(data: Data) => Record<string, Measure>} */

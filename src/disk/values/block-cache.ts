@@ -1,49 +1,41 @@
 /**
- * A direct-mapped cache of recently read blocks, in memory that is allocated once. Blocks larger than a slot bypass it,
- * except that the most recent one is kept.
+ * A cache of recently read blocks, in memory that is allocated once. Blocks lie one after the other in a ring, so each
+ * takes only its own length, and a new one overwrites the oldest. A direct-mapped table finds them. Blocks above
+ * `blockBytesMax` bypass the cache, except that the most recent one is kept.
  */
-import { type Bytes, noBytes } from '../../base/bytes.js';
+import { noBytes } from '../../base/bytes.js';
 import { type ByteView, byteView } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io } from '../io.js';
-import { type Block, blockBytesMax } from './block.js';
+import { type Block, blockBytesMax, packedBlock } from './block.js';
 import type { ReadAhead } from './read-ahead.js';
-import { ReadWindows, type WindowSource } from './read-windows.js';
+import { ReadWindows } from './read-windows.js';
+import type { ValueFile } from './value-file.js';
 
-const slotBytes = blockBytesMax;
-const slotsPerArenaMax = 1024;
+/** The ring is allocated in arenas of this size, as it fills. No block spans two. */
+const arenaBytesMax = 4 << 20;
 const empty = -1;
 
-class Arena {
-  /** Not a `Buffer`: views of a `Buffer` cost twice as much, and every value that is read is a view. */
-  readonly bytes: Bytes;
-  readonly view: DataView;
-
-  constructor(slots: number) {
-    this.bytes = new Uint8Array(slotBytes * slots);
-    this.view = new DataView(this.bytes.buffer);
-  }
-}
-
-/** The file from which the cache reads. */
-export interface BlockSource extends WindowSource {
-  readonly dictionary: ByteView | undefined;
-}
+/** The fields of a slot of the table. `position` counts all bytes that the ring has taken before the block. */
+const slot = { fileNumber: 0, offset: 1, position: 2, length: 3, fields: 4 };
 
 /** Two misses within this distance indicate a scan of the file, which enables read-ahead. */
 const nearBytes = 256 << 10;
 
 export class BlockCache {
+  readonly #table: Float64Array;
   readonly #slots: number;
-  readonly #fileNumbers: Float64Array;
-  readonly #offsets: Float64Array;
-  readonly #lengths: Uint16Array;
-  readonly #arenas: (Arena | undefined)[] = [];
+  readonly #arenaBytes: number;
+  readonly #ringBytes: number;
+  /** Not `Buffer`s: views of a `Buffer` cost twice as much, and every value that is read is a view. */
+  readonly #arenas: (ByteView | undefined)[] = [];
+  /** The position of the next block. */
+  #head = 0;
   readonly #windows: ReadWindows;
   /** Position of the last miss. */
   #missValueFile = empty;
   #missOffset = 0;
-  /** Buffers for the last miss: its stored bytes, and its decoded bytes if they are too large for a slot. */
+  /** Buffers for the last miss: its stored bytes, and its decoded bytes if they are too large for the ring. */
   #stored = byteView(noBytes);
   #largeBlock: (ByteView & { readonly end: number }) | undefined;
 
@@ -52,58 +44,89 @@ export class BlockCache {
     sizeBytes: number,
     private readonly reader: ReadAhead,
   ) {
-    this.#slots = Math.ceil(io.scaled(Math.max(slotsPerArenaMax * slotBytes, sizeBytes)) / slotBytes);
+    const ringBytes = io.scaled(Math.max(arenaBytesMax, sizeBytes));
+    const arenas = Math.ceil(ringBytes / arenaBytesMax);
+    this.#arenaBytes = Math.max(blockBytesMax, Math.ceil(ringBytes / arenas));
+    this.#ringBytes = arenas * this.#arenaBytes;
+    this.#slots = Math.ceil(this.#ringBytes / packedBlock.wholeBytesMin);
+    this.#table = new Float64Array(this.#slots * slot.fields);
     this.#windows = new ReadWindows(io, reader);
-    this.#fileNumbers = new Float64Array(this.#slots).fill(empty);
-    this.#offsets = new Float64Array(this.#slots);
-    this.#lengths = new Uint16Array(this.#slots);
   }
 
   /**
-   * Opens `block` on the bytes [offset, end) of the value file. The next call may overwrite those bytes, so always pass
-   * the same `block`.
+   * Opens `block` on the block `number` of the value file. The next call may overwrite its bytes, so always pass the same
+   * `block`.
    */
-  read(source: BlockSource, offset: number, end: number, block: Block): void {
+  read(source: ValueFile, number: number, block: Block): void {
+    const offset = source.index.offsetOf(number);
     if (this.#largeBlock !== undefined && this.#missValueFile === source.number && this.#missOffset === offset)
       return block.open(this.#largeBlock.bytes, this.#largeBlock.view, 0, this.#largeBlock.end);
-    const slot = ((offset >>> 6) ^ Math.imul(source.number, 0x9e3779b1)) & 0x7fff_ffff;
-    const at = slot % this.#slots;
-    const isHit = this.#fileNumbers[at] === source.number && this.#offsets[at] === offset;
-    if (!isHit) this.#load(source, offset, end, block);
-    if (!isHit && block.end > slotBytes) {
-      this.#largeBlock = { bytes: block.bytes, view: block.view, end: block.end };
-      return;
+    const table = this.#table;
+    // The blocks of one file take consecutive slots, so they do not displace each other.
+    const at = ((number + (Math.imul(source.number, 0x9e3779b1) >>> 2)) % this.#slots) * slot.fields;
+    if (!this.#holds(at, source.number, offset)) {
+      this.#load(source, offset, source.endOf(number), block);
+      if (block.end > blockBytesMax) {
+        this.#largeBlock = { bytes: block.bytes, view: block.view, end: block.end };
+        return;
+      }
+      table[at + slot.fileNumber] = source.number;
+      table[at + slot.offset] = offset;
+      table[at + slot.position] = this.#append(block);
+      table[at + slot.length] = block.end;
     }
-    const arena = this.#arena(Math.floor(at / slotsPerArenaMax));
-    const start = (at % slotsPerArenaMax) * slotBytes;
-    if (!isHit) {
-      arena.bytes.set(block.bytes.subarray(0, block.end), start);
-      this.#fileNumbers[at] = source.number;
-      this.#offsets[at] = offset;
-      this.#lengths[at] = block.end;
-    }
-    block.reopen(arena.bytes, arena.view, start, start + (this.#lengths[at] as number));
+    const position = table[at + slot.position] as number;
+    const { bytes, view } = this.#arenaAt(position);
+    const start = this.#startOf(position);
+    block.reopen(bytes, view, start, start + (table[at + slot.length] as number));
   }
 
-  #load(source: BlockSource, offset: number, end: number, block: Block): void {
+  /** Whether the slot at `at` describes this block, and the ring has not overwritten it. */
+  #holds(at: number, fileNumber: number, offset: number): boolean {
+    const table = this.#table;
+    const isSameBlock = table[at + slot.fileNumber] === fileNumber && table[at + slot.offset] === offset;
+    const isKept = this.#head - (table[at + slot.position] as number) <= this.#ringBytes;
+    return isSameBlock && isKept && table[at + slot.length] !== 0;
+  }
+
+  /** Copies a block into the ring, and returns its position. */
+  #append({ bytes, end }: Block): number {
+    const freeBytes = this.#arenaBytes - this.#startOf(this.#head);
+    const position = end > freeBytes ? this.#head + freeBytes : this.#head;
+    this.#arenaAt(position).bytes.set(bytes.subarray(0, end), this.#startOf(position));
+    this.#head = position + end;
+    return position;
+  }
+
+  /** The offset of a position within its arena. Positions outgrow 32 bits, for which `%` would be slow. */
+  #startOf(position: number): number {
+    return (position - Math.floor(position / this.#arenaBytes) * this.#arenaBytes) | 0;
+  }
+
+  #arenaAt(position: number): ByteView {
+    const lapBytes = Math.floor(position / this.#ringBytes) * this.#ringBytes;
+    const number = Math.floor((position - lapBytes) / this.#arenaBytes);
+    this.#arenas[number] ??= byteView(new Uint8Array(this.#arenaBytes));
+    return this.#arenas[number];
+  }
+
+  #load(source: ValueFile, offset: number, end: number, block: Block): void {
     const length = end - offset;
     const isNear =
-      length <= slotBytes && this.#missValueFile === source.number && Math.abs(offset - this.#missOffset) < nearBytes;
+      length <= blockBytesMax &&
+      this.#missValueFile === source.number &&
+      Math.abs(offset - this.#missOffset) < nearBytes;
     this.#missValueFile = source.number;
     this.#missOffset = offset;
     this.#largeBlock = undefined;
     // Avoid `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.
-    if (this.#stored.bytes.length < length) this.#stored = byteView(new Uint8Array(Math.max(length, 4 * slotBytes)));
+    if (this.#stored.bytes.length < length)
+      this.#stored = byteView(new Uint8Array(Math.max(length, 4 * blockBytesMax)));
     const { bytes } = this.#stored;
     const isRead =
       (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
       this.reader.readNow(source, bytes, 0, length, offset) === length;
     const damageError = () => damagedBytes(source.path, offset, end);
     if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damageError)) throw damageError();
-  }
-
-  #arena(number: number): Arena {
-    this.#arenas[number] ??= new Arena(Math.min(this.#slots, slotsPerArenaMax));
-    return this.#arenas[number];
   }
 }

@@ -27,8 +27,12 @@ export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;
 /** Maximum size of a block. Only a block with a single row may be larger. */
 export const blockBytesMax = 4096;
-/** Compressed files allow larger blocks if they have few rows, because fewer blocks need less index memory. */
-export const packedBlock = { bytesMax: 12 << 10, rowsMax: 4 };
+/**
+ * In a compressed file, a block may have `bytesMax` until it has `rowsMax` rows, because fewer blocks need less index
+ * memory. A block with more rows is unpacked as a whole for each read, so it is kept small: it should take about
+ * `storedBytes` on disk, beside which its header and its index entry add an eighth.
+ */
+export const packedBlock = { bytesMax: 12 << 10, rowsMax: 4, storedBytes: 288, wholeBytesMin: 1024 };
 /** The size limit of a block. It exceeds any request, so a larger length means that the header is damaged. */
 const blockBytesLimit = 1 << 30;
 const packedHeaderBytes = 12;
@@ -329,6 +333,9 @@ export class Block {
   }
 }
 
+const wholeBlockBytes = (packedRatio: number): number =>
+  Math.min(blockBytesMax, Math.max(packedBlock.wholeBytesMin, Math.ceil(packedBlock.storedBytes / packedRatio)));
+
 /** Writes blocks one after the other into slabs of memory, which are written to the file unchanged. */
 export class BlockWriter {
   slab: Bytes;
@@ -348,16 +355,14 @@ export class BlockWriter {
   isDense = true;
   readonly #slabBytes: number;
   readonly #bytesMax: number;
-  readonly #packedBytesMax: number;
+  /** The limit of a block that has few rows. */
+  readonly #fewRowsBytesMax: number;
   #freeSlabs: ArrayBufferLike[] = [];
 
-  constructor(
-    slabBytes: number,
-    readonly isForPacking = false,
-    { scaled }: Pick<Io, 'scaled'> = { scaled: (bytes) => bytes },
-  ) {
-    this.#bytesMax = scaled(blockBytesMax);
-    this.#packedBytesMax = scaled(packedBlock.bytesMax);
+  /** For blocks that will be compressed, `packedRatio` is the expected share of their size that remains. */
+  constructor(slabBytes: number, { scaled }: Pick<Io, 'scaled'> = { scaled: (bytes) => bytes }, packedRatio?: number) {
+    this.#bytesMax = scaled(packedRatio === undefined ? blockBytesMax : wholeBlockBytes(packedRatio));
+    this.#fewRowsBytesMax = scaled(packedRatio === undefined ? blockBytesMax : packedBlock.bytesMax);
     this.#slabBytes = slabBytes;
     this.slab = new Uint8Array(slabBytes);
     this.view = new DataView(this.slab.buffer);
@@ -374,7 +379,7 @@ export class BlockWriter {
   /** Whether a row of this length fits into the current block. */
   fits(valueLength: number): boolean {
     const rowBytes = rowHeaderBytes + valueLength;
-    const bytesMax = this.isForPacking && this.rows < packedBlock.rowsMax ? this.#packedBytesMax : this.#bytesMax;
+    const bytesMax = this.rows < packedBlock.rowsMax ? this.#fewRowsBytesMax : this.#bytesMax;
     return this.end + rowBytes <= this.slab.length && (this.isEmpty || this.length + rowBytes <= bytesMax);
   }
 

@@ -91,6 +91,8 @@ export function* recodeInSlices(io: Io, task: RecodeTask): Generator<Piece | und
 interface Compression {
   readonly dictionary: Bytes;
   readonly compressor: Compressor;
+  /** The share of a sample's size that remained after compression. */
+  readonly ratio: number;
 }
 
 /** Builds a dictionary from one sample and tests it on another. Returns undefined if the ratio is too poor. */
@@ -105,7 +107,8 @@ function* tryCompression(readers: readonly SourceReader[], task: RecodeTask): Wo
   yield* sampler.take(2 * size, (bytes) => {
     packedBytes += compressor.compress(bytes).length;
   });
-  return dictionary.length > 0 && packedBytes <= ratioMax * 2 * size ? { dictionary, compressor } : undefined;
+  const ratio = packedBytes / (2 * size);
+  return dictionary.length > 0 && ratio <= ratioMax ? { dictionary, compressor, ratio } : undefined;
 }
 
 class Sampler {
@@ -219,7 +222,7 @@ class OutputBuilder {
 
   constructor(io: Io, codec: Compression | undefined) {
     this.#compressor = codec?.compressor;
-    this.#writer = new BlockWriter(16 << 10, codec !== undefined, io);
+    this.#writer = new BlockWriter(16 << 10, io, codec?.ratio);
     this.#bytes = codec ? encodeDictionary(codec.dictionary) : noBytes;
     this.#dictionary = dictionaryIn(this.#bytes);
     this.#length = this.#end = this.#bytes.length;

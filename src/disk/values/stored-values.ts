@@ -130,7 +130,7 @@ export class StoredValues implements ValueStore {
   }
 
   #newWriter(): BlockWriter {
-    return new BlockWriter(this.io.scaled(slabBytes), false, this.io);
+    return new BlockWriter(this.io.scaled(slabBytes), this.io);
   }
 
   /**
@@ -395,7 +395,7 @@ export class StoredValues implements ValueStore {
     const offset = valueFile.index.offsetOf(block);
     this.#rowsBefore = valueFile.index.rowsBefore(block);
     if (offset < valueFile.writtenBytes) {
-      this.#content.cache.read(valueFile, offset, valueFile.endOf(block), this.#block);
+      this.#content.cache.read(valueFile, block, this.#block);
     } else {
       const { slab, view, start, end } = unwrittenAt(changes.blocks, valueFile, offset);
       this.#block.reopen(slab, view, start, end);

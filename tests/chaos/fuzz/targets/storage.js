@@ -358,7 +358,7 @@ const blockCompressor = new Compressor(packing.bytes);
 /** @type {Target} Values that are unpacked on demand, in any order, equal those that are unpacked at once. */
 const packedBlocks = {
   valid(random) {
-    const writer = new BlockWriter(16 << 10, true);
+    const writer = new BlockWriter(16 << 10, undefined, 0);
     for (let main = 1; main <= 3; main++)
       writer.add(main, 0, false, utf8(`kind: Pod ${main}`.repeat(random.below(360))));
     writer.finish();

@@ -1,0 +1,50 @@
+// Proves: a read of a small compressed value unpacks little, the cache holds as many such blocks as its bytes allow, and
+// it returns the right values after its ring has been overwritten.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { utf8 } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
+import { Decompressor } from '../../wire/lz.js';
+import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
+import { committed, openStoredValues } from './stored-values.js';
+
+const [cacheBytes, valueBytes] = [4 << 20, 256];
+
+/** About a quarter of it remains after compression. */
+const valueAt = (main: number) => utf8(Buffer.from(new Random(main).bytes(36)).toString('base64').padEnd(valueBytes));
+
+/** `readAll` reads all values in a random order, and returns the lengths of the blocks that it has unpacked. */
+async function compressedStore(t: TestContext, count: number) {
+  const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
+  const mains = Array.from({ length: count }, (_, at) => at + 2);
+  for (const main of [1, ...mains]) values.append(main, 0, false, valueAt(main));
+  await committed(values);
+  values.drop(1, 0, false);
+  await defragmented(values);
+  ok(values.diskBytes < (count * valueBytes) / 2, 'the values are compressed');
+  const random = new Random(1);
+  const readAll = () => {
+    const fill = t.mock.method(Decompressor.prototype, 'fill');
+    for (const main of random.shuffle(mains)) deepEqual(values.get(main, 0), valueAt(main));
+    const lengths = fill.mock.calls.map(({ arguments: [, start, end] }) => end - start);
+    fill.mock.restore();
+    // The dictionary is unpacked too.
+    return lengths.filter((length) => length <= 4096);
+  };
+  return { values, readAll };
+}
+
+test('small values are unpacked in small blocks, and once if they fit into the cache', async (t) => {
+  const { values, readAll } = await compressedStore(t, (0.75 * cacheBytes) / valueBytes);
+  const longest = Math.max(...readAll());
+  ok(longest > 0 && longest < 2048, `a block of ${longest} bytes`);
+  equal(readAll().length, 0);
+  await values.close();
+});
+
+test('values that exceed the cache are read correctly', async (t) => {
+  const { values, readAll } = await compressedStore(t, (1.5 * cacheBytes) / valueBytes);
+  readAll();
+  ok(readAll().length > 0);
+  await values.close();
+});

@@ -23,6 +23,8 @@ export interface Table<T> {
   readonly name: string;
   /** A function, because messages contain each other. */
   readonly fields: () => readonly FieldRow[];
+  /** Makes a message from the values of its fields, in their order. This is faster than setting them by name. */
+  readonly create?: (values: readonly unknown[]) => object;
   /** Never set. It ties the table to its type. */
   readonly type?: T;
 }

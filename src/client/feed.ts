@@ -41,16 +41,21 @@ export class Feed<Item extends object> {
     else reader.resolve(item);
   }
 
+  /** Takes the next item, if one is waiting. */
+  take(): Item | undefined {
+    const item = this.#items[this.#readIndex];
+    if (item === undefined) return undefined;
+    if (++this.#readIndex >= removalBatchSize || this.size === 0) {
+      this.#items.splice(0, this.#readIndex);
+      this.#readIndex = 0;
+    }
+    return item;
+  }
+
   /** Waits for the next item. Resolves to undefined once the feed has ended and is drained. */
   async next(): Promise<Item | undefined> {
-    const item = this.#items[this.#readIndex];
-    if (item !== undefined) {
-      if (++this.#readIndex >= removalBatchSize || this.size === 0) {
-        this.#items.splice(0, this.#readIndex);
-        this.#readIndex = 0;
-      }
-      return item;
-    }
+    const item = this.take();
+    if (item !== undefined) return item;
     if (!this.#hasEnded) return new Promise((resolve, reject) => this.#readers.push({ resolve, reject }));
     // Throw the feed's error only once.
     const cause = this.#cause;

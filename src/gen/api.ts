@@ -26,6 +26,14 @@ export const KeyValue: Table<KeyValue> = {
     ['value', 5, 'bytes', 'plain'],
     ['lease', 6, 'id', 'plain'],
   ],
+  create: (values) => ({
+    key: values[0],
+    createRevision: values[1],
+    modRevision: values[2],
+    version: values[3],
+    value: values[4],
+    lease: values[5],
+  }),
 };
 
 export interface Event {
@@ -40,6 +48,11 @@ export const Event: Table<Event> = {
     ['kv', 2, 'message', 'optional', KeyValue],
     ['prevKv', 3, 'message', 'optional', KeyValue],
   ],
+  create: (values) => ({
+    type: values[0],
+    kv: values[1],
+    prevKv: values[2],
+  }),
 };
 
 export const PermissionType = {

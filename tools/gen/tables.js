@@ -72,6 +72,12 @@ function* messageLines(type) {
     yield `    ['${field.localName}', ${field.number}, '${kindOf(field)}', '${label}'${of}],`;
   }
   yield '  ],';
+  // One response can have millions of key-values or events.
+  if (type.file === file_mvccpb_kv) {
+    yield '  create: (values) => ({';
+    for (const [at, field] of type.fields.entries()) yield `    ${field.localName}: values[${at}],`;
+    yield '  }),';
+  }
   yield '};';
   yield '';
 }

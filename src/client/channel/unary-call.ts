@@ -4,6 +4,7 @@ import { Slab } from '../../base/collections/slab.js';
 import type { Table } from '../../base/message-table.js';
 import type { ResponseHeader } from '../../gen/api.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
+import { retainMessage } from '../../wire/grpc/inbox.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
 import type { ErrorContext, EtcdError } from '../errors.js';
@@ -49,7 +50,7 @@ export class UnaryCall<Response> extends RequestCall {
   }
 
   override message(_call: ClientCall, bytes: Bytes, start: number, end: number): void {
-    const response = responseSlab.copy(bytes, start, end);
+    const response = retainMessage(bytes, start, end, responseSlab);
     this.dispatcher.received(this, response);
     try {
       this.#response = decode(this.responseTable, response);

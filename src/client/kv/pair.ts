@@ -24,7 +24,7 @@ export class Pair<Value = Uint8Array> {
 
   /** `prefixBytes` is the length of the namespace prefix, which is stripped from the key. */
   constructor(stored: KeyValue, codec: Codec<never, Value>, prefixBytes: number) {
-    const key = stored.key.subarray(prefixBytes);
+    const key = prefixBytes === 0 ? stored.key : stored.key.subarray(prefixBytes);
     this.key = text(key);
     this.keyBytes = key;
     this.valueBytes = stored.value;

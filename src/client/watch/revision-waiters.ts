@@ -42,6 +42,7 @@ export class RevisionWaiters {
   }
 
   notifyReached(revision: number): void {
+    if (!this.hasWaiters) return;
     for (const waiter of this.#waiters) {
       if (waiter.revision > revision) continue;
       this.#waiters.delete(waiter);

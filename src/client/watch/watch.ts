@@ -118,7 +118,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   }
 
   async next(): Promise<IteratorResult<Change<Value>, undefined>> {
-    const reported = await this.#watcher.next();
+    const reported = this.#watcher.take() ?? (await this.#watcher.next());
     return reported === undefined
       ? { value: undefined, done: true }
       : { value: changeOf(this.#space, reported), done: false };

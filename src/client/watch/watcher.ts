@@ -151,10 +151,19 @@ export class Watcher {
     this.#events.push({ event, isLast });
   }
 
+  /** Takes the next event, if one has arrived. This spares a replay two promises for each event. */
+  take(): ReportedEvent | undefined {
+    this.#markProcessed();
+    return this.#release(this.#events.take());
+  }
+
   /** Resolves to the next event, or to undefined after the end. */
   async next(): Promise<ReportedEvent | undefined> {
-    this.#markProcessed();
-    const reported = await this.#events.next();
+    return this.take() ?? this.#release(await this.#events.next());
+  }
+
+  /** Accounts for an event that has left the buffer. */
+  #release(reported: ReportedEvent | undefined): ReportedEvent | undefined {
     if (reported === undefined) return undefined;
     this.#bufferedBytes -= sizeOf(reported.event);
     if (this.#isFull && this.#events.size === 0) {

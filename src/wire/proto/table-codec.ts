@@ -20,15 +20,20 @@ interface Field {
   readonly kind: FieldKind;
   readonly label: FieldLabel;
   readonly of: Table<unknown> | undefined;
+  /** Its position in the table. */
+  readonly at: number;
+  /** The layout of `of`, once it has been needed. */
+  nested: Layout | undefined;
 }
 
 type Values = Record<string, unknown>;
 
 interface Layout {
   readonly fields: readonly Field[];
-  readonly byTag: ReadonlyMap<number, Field>;
-  /** A message with every field at its default. Decoding starts from a copy, so all results share one V8 shape. */
-  readonly blank: Readonly<Values>;
+  readonly byTag: readonly (Field | undefined)[];
+  /** The default of each field. */
+  readonly defaults: readonly unknown[];
+  readonly create: (values: readonly unknown[]) => object;
 }
 
 const zeroValues = { int: 0, count: 0, id: 0n, uid: 0n, bool: false, string: '', bytes: noBytes, message: undefined };
@@ -47,17 +52,30 @@ function layoutOf(table: Table<unknown>): Layout {
 }
 
 function newLayout(table: Table<unknown>): Layout {
-  const blank: Values = {};
-  const byTag = new Map<number, Field>();
-  const fields = table.fields().map(([name, number, kind, label, of]): Field => {
-    const field = { name, tag: number * 8 + (isLengthDelimited(kind) ? 2 : 0), kind, label, of };
-    blank[name] = label === 'list' ? noItems : label === 'optional' ? undefined : zeroValues[kind];
-    byTag.set(field.tag, field);
+  const byTag: Field[] = [];
+  const fields = table.fields().map(([name, number, kind, label, of], at): Field => {
+    const field = { name, tag: number * 8 + (isLengthDelimited(kind) ? 2 : 0), kind, label, of, at, nested: undefined };
+    byTag[field.tag] = field;
     // Accept both the packed and the unpacked encoding of repeated integers.
-    if (label === 'list' && !isLengthDelimited(kind)) byTag.set(number * 8 + 2, { ...field, tag: number * 8 + 2 });
+    if (label === 'list' && !isLengthDelimited(kind)) byTag[number * 8 + 2] = { ...field, tag: number * 8 + 2 };
     return field;
   });
-  return { fields, byTag, blank };
+  const setByName = (values: readonly unknown[]) => {
+    const message: Values = {};
+    for (const { name, at } of fields) message[name] = values[at];
+    return message;
+  };
+  // Without the null, V8 may store the defaults as doubles, and convert each copy when it is given an object.
+  const defaults = [...fields.map(defaultOf), null];
+  return { fields, byTag, defaults, create: table.create ?? setByName };
+}
+
+const defaultOf = ({ label, kind }: Field) =>
+  label === 'list' ? noItems : label === 'optional' ? undefined : zeroValues[kind];
+
+function nestedLayoutOf(field: Field): Layout {
+  field.nested ??= layoutOf(field.of as Table<unknown>);
+  return field.nested;
 }
 
 const writer = new Writer(4096);
@@ -90,13 +108,14 @@ const isZero = (value: unknown) =>
 /** The maximum int64, rounded to the nearest double. */
 const int64Max = 2 ** 63;
 
-function writeField({ name, tag, kind, of }: Field, value: unknown): void {
+function writeField(field: Field, value: unknown): void {
+  const { name, tag, kind } = field;
   switch (kind) {
     case 'bytes':
       return writer.bytesField(tag, value as Bytes, 0, (value as Bytes).length);
     case 'message': {
       const start = writer.open(tag);
-      writeMessage(layoutOf(of as Table<unknown>), value as Values);
+      writeMessage(nestedLayoutOf(field), value as Values);
       return writer.close(start);
     }
     case 'string': {
@@ -142,19 +161,18 @@ export function tryDecode<T>(table: Table<T>, bytes: Bytes, start = 0, end = byt
   return reader.failure === decodeFailure.none ? (message as T) : undefined;
 }
 
-function readMessage({ byTag, blank }: Layout): Values {
-  const message = { ...blank };
+function readMessage({ byTag, defaults, create }: Layout): object {
+  const values = defaults.slice();
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    const field = byTag.get(tag);
+    const field = byTag[tag];
     if (field === undefined) reader.skip(tag);
-    else if (field.label !== 'list') message[field.name] = readValue(field);
+    else if (field.label !== 'list') values[field.at] = readValue(field);
     else {
-      const list = message[field.name] === noItems ? [] : (message[field.name] as unknown[]);
-      message[field.name] = list;
-      readItems(field, list);
+      if (values[field.at] === noItems) values[field.at] = [];
+      readItems(field, values[field.at] as unknown[]);
     }
   }
-  return message;
+  return create(values);
 }
 
 function readItems(field: Field, list: unknown[]): void {
@@ -167,8 +185,8 @@ function readItems(field: Field, list: unknown[]): void {
   reader.leave(outer);
 }
 
-function readValue({ kind, of }: Field): unknown {
-  switch (kind) {
+function readValue(field: Field): unknown {
+  switch (field.kind) {
     case 'int':
       return reader.int64();
     case 'count':
@@ -185,7 +203,7 @@ function readValue({ kind, of }: Field): unknown {
       return reader.view();
     case 'message': {
       const outer = reader.enter();
-      const message = readMessage(layoutOf(of as Table<unknown>));
+      const message = readMessage(nestedLayoutOf(field));
       reader.leave(outer);
       return message;
     }

@@ -1,8 +1,8 @@
 /** Writes JSON directly as bytes, with the same escapes as `jsonText`, so values are never converted to strings. */
 import { type Bytes, noBytes, text, utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/text/json.js';
+import { isUtf8 } from '../base/text/utf8.js';
 import { writeAscii } from '../wire/ascii.js';
-import { isUtf8 } from '../wire/proto/utf8.js';
 import { Writer } from '../wire/proto/writer.js';
 
 /** A JSON-escaped string, without its quotes: `bytes[start, end)`. */

@@ -7,7 +7,7 @@
  */
 import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { quote as quoted } from '../../base/text/go-text.js';
-import { isUtf8 } from '../../wire/proto/utf8.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 import { Writer } from '../../wire/proto/writer.js';
 
 export const quote = 0x22;

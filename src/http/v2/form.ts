@@ -2,7 +2,7 @@
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { Slab } from '../../base/collections/slab.js';
 import { quote } from '../../base/text/go-text.js';
-import { isUtf8 } from '../../wire/proto/utf8.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 import type { HttpHead } from '../message.js';
 
 /** Decoded parameters. If one is repeated, its first value wins. Bytes that are not UTF-8 become U+FFFD. */

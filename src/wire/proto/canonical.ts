@@ -11,9 +11,9 @@
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
 import { Reader } from './reader.js';
-import { isUtf8 } from './utf8.js';
 import { varintSize, Writer } from './writer.js';
 
 interface FieldRule {

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { concatBytes, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 import { decodeFailure, streamDecodeError, unaryDecodeError } from './failure.js';
 import { highOf, int64Of, lowOf, signedOf, unsignedOf } from './int64.js';
 import { Reader } from './reader.js';
-import { isUtf8 } from './utf8.js';
 import { int64Size, varint64Size, varintSize, Writer } from './writer.js';
 
 /** All powers of two and their neighbors. They cover every encoded length and its limits. */

@@ -2,8 +2,8 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text } from '../../base/bytes.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 import { decodeRawText, encodeRawText, hasRawBytes } from './raw-text.js';
-import { isUtf8 } from './utf8.js';
 
 test('each sequence of four telling bytes comes back unchanged', () => {
   // These also form U+FFFD, a byte-order mark, an encoded surrogate, and a character whose second half is U+DC80.

@@ -6,7 +6,7 @@
  * different, and are written back unchanged.
  */
 import { type Bytes, concatBytes, text, utf8 } from '../../base/bytes.js';
-import { isUtf8 } from './utf8.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 
 const firstSurrogate = 0xdc00;
 const rawByte = /([\udc80-\udcff])/u;

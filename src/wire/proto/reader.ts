@@ -13,10 +13,10 @@
  *       }
  */
 import { type Bytes, joinHalves, noBytes, text } from '../../base/bytes.js';
+import { isUtf8 } from '../../base/text/utf8.js';
 import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
 import { type Int64, int64Of, signedOf, unsignedOf } from './int64.js';
 import { decodeRawText } from './raw-text.js';
-import { isUtf8 } from './utf8.js';
 
 /** The value of `at` after an error: beyond the end of any buffer. */
 const pastAnyEnd = 0x3fff_ffff;

@@ -1,4 +1,4 @@
-import type { Bytes } from '../../base/bytes.js';
+import type { Bytes } from '../bytes.js';
 
 /** Whether `bytes[start, end)` is UTF-8 by Go's rules: no overlong forms, no surrogates, nothing above U+10FFFF. */
 export function isUtf8(bytes: Bytes, start: number, end: number): boolean {

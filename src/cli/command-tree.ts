@@ -76,6 +76,8 @@ export interface CommandLine {
 export interface Output {
   out(text: string | Uint8Array): void;
   err(text: string): void;
+  /** Resolves once little output is waiting for its reader. A command that prints without bound must wait for it. */
+  drained?(): Promise<void>;
   /** Switches to log mode, in which write errors such as a full disk or a closed terminal do not end the command. */
   becomeLog?(): void;
 }

@@ -1,5 +1,6 @@
 /** Writes to stdout and stderr. The program exits quietly if a reader such as `head` closes the pipe. */
 
+import { once } from 'node:events';
 import { fstatSync, writeFileSync } from 'node:fs';
 import { withoutCredentials } from '../base/text/redact.js';
 import { visibleLines } from '../base/text/visible-text.js';
@@ -16,6 +17,9 @@ export function standardOutput(): Output {
   process.stdout.on('error', onWriteError);
   return {
     out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),
+    async drained() {
+      if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
+    },
     becomeLog() {
       isLog = true;
     },

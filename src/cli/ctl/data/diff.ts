@@ -37,6 +37,7 @@ Like diff, it exits with 1 if there are changes.`,
       if (old !== undefined) session.print(colored('red', `- ${lineOf(old)}`));
       if (newer !== undefined) session.print(colored('green', `+ ${lineOf(newer)}`));
       session.print(fieldLines(old, newer, session.isOn('show-secrets')));
+      await session.output.drained?.();
     }
     if (changes > 0) throw new Failure('', exitCode.error);
   }),

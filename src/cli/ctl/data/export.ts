@@ -25,7 +25,9 @@ $ quoratectl export config/ > config.jsonl`,
     const [prefix = ''] = session.args;
     if (session.args.length > 1) throw badArguments('export takes at most one prefix');
     for await (const { kvs } of pagesOf(paced(await session.channel()), keyRange([prefix], true, false), {}))
-      for (let at = 0; at < kvs.length; at += linesPerWrite)
+      for (let at = 0; at < kvs.length; at += linesPerWrite) {
         session.print(kvs.slice(at, at + linesPerWrite).map(pairLine));
+        await session.output.drained?.();
+      }
   }),
 };

@@ -47,6 +47,7 @@ async function printKeys(before: RestoredState, after: RestoredState, prefix: By
     counts[newer === undefined ? 'deleted' : old === undefined ? 'created' : 'changed']++;
     if (old !== undefined) output.out(colored('red', `- ${lineOf(old)}`));
     if (newer !== undefined) output.out(colored('green', `+ ${lineOf(newer)}`));
+    await output.drained?.();
   }
   output.out(`keys: ${counts.deleted} deleted, ${counts.changed} changed, ${counts.created} created\n`);
 }

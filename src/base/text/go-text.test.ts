@@ -1,6 +1,7 @@
 // Proves: durations, integers and quoted text are parsed and printed as in Go.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { utf8 } from '../bytes.js';
 import { parseDurationMs, parseInteger, printBytes, printDuration, quote, quoteBytes } from './go-text.js';
 
 test('durations', () => {
@@ -59,6 +60,12 @@ test('quoted text keeps what can be read, and bytes that are no text', () => {
   equal(quote('é\u200b\u{e0001}'), '"é\\u200b\\U000e0001"');
   const bytes = Uint8Array.of(0xff, 0x41, 0xc3, 0xa9, 0xe2, 0x82);
   equal(quoteBytes(bytes), '"\\xffAé\\xe2\\x82"');
+});
+
+test('a character is quoted the same way between invalid bytes as in a text', () => {
+  const codes = [...Array(0x900).keys(), 0x200b, 0x2028, 0xfeff, 0xfffd, 0x1f600, 0xe0001, 0x10ffff];
+  for (const chars of [...codes.map((code) => String.fromCodePoint(code)), '\x01é\u200b'.repeat(5000)])
+    equal(quoteBytes(Uint8Array.of(0x80, ...utf8(chars), 0xf0)), `"\\x80${quote(chars).slice(1, -1)}\\xf0"`);
 });
 
 test('sizes print as in Go, which rounds half to even', () => {

@@ -2,6 +2,8 @@
  * Parses and prints text as Go's standard library does: durations (`1m30s`), integers with base prefixes, booleans and
  * quoted strings. etcd's flags, environment variables and error texts use these formats.
  */
+import { type Bytes, text as decode, utf8, utf8Into } from '../bytes.js';
+import { characterLength, codePointAt, isUtf8 } from './utf8.js';
 
 export type Parsed<T> = { readonly ok: true; readonly value: T } | ParseFailure;
 /** `suggestion` is the closest known name, if the text contains an unknown one. */
@@ -138,49 +140,54 @@ function codeEscape(code: number): string {
 
 export const unicodeEscape = (code: number): string => `\\u${code.toString(16).padStart(4, '0')}`;
 
-const byteEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
-
-let strictDecoder: InstanceType<typeof TextDecoder> | undefined;
+export const byteEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
 
 /** Like Go's `%q` for bytes, of which some may not be UTF-8: `"caf\xe9"`. */
-export function quoteBytes(bytes: Uint8Array): string {
-  return `"${withByteEscapes(bytes, (text) => text.replace(charsToEscape, escapeOf))}"`;
+export const quoteBytes = (bytes: Uint8Array): string => `"${escapeBytes(bytes, charsToEscape)}"`;
+
+/** Decodes UTF-8, and escapes the characters that match `unwanted`. Every invalid byte is written as `\xe9`. */
+export function escapeBytes(bytes: Uint8Array, unwanted: RegExp): string {
+  return tryDecodeUtf8(bytes)?.replace(unwanted, escapeOf) ?? escapeBinary(bytes as Bytes, unwanted);
 }
 
-/** Passes valid UTF-8 through `show`, and writes every other byte as `\xe9`. */
-export function withByteEscapes(bytes: Uint8Array, show: (text: string) => string): string {
-  const text = tryDecodeUtf8(bytes);
-  if (text !== undefined) return show(text);
-  let shown = '';
+/** For each pattern, how each single byte is shown: up to four ASCII characters, the first in the lowest bits. */
+const shownBytes = new Map<RegExp, Uint32Array>();
+
+function shownBytesOf(unwanted: RegExp): Uint32Array {
+  const pack = (_: unknown, byte: number) => {
+    const shown = byte < 0x80 ? String.fromCharCode(byte).replace(unwanted, escapeOf) : byteEscape(byte);
+    return utf8(shown).reduceRight((packed, char) => packed * 256 + char, 0);
+  };
+  const table = shownBytes.get(unwanted) ?? Uint32Array.from({ length: 256 }, pack);
+  shownBytes.set(unwanted, table);
+  return table;
+}
+
+/** Spares short texts an allocation. */
+const scratch = new Uint8Array(16 << 10);
+
+/** Writes bytes and decodes them once, because joining a string for each byte takes ten times as long. */
+function escapeBinary(bytes: Bytes, unwanted: RegExp): string {
+  const table = shownBytesOf(unwanted);
+  const escaped = 4 * bytes.length > scratch.length ? new Uint8Array(4 * bytes.length) : scratch;
+  let end = 0;
   for (let at = 0; at < bytes.length;) {
-    const [length, char] = characterAt(bytes, at);
-    shown += char === undefined ? byteEscape(bytes[at] as number) : show(char);
+    const length = characterLength(bytes, at, bytes.length);
+    if (length <= 1) {
+      for (let chars = table[bytes[at++] as number] as number; chars !== 0; chars >>>= 8) escaped[end++] = chars;
+      continue;
+    }
+    const char = String.fromCodePoint(codePointAt(bytes, at, length));
+    if (char.search(unwanted) >= 0) end += utf8Into(escapeOf(char), escaped.subarray(end));
+    else for (let i = 0; i < length; i++) escaped[end++] = bytes[at + i] as number;
     at += length;
   }
-  return shown;
+  return decode(escaped.subarray(0, end));
 }
 
-let lenientDecoder: InstanceType<typeof TextDecoder> | undefined;
-
-/** Decodes one character. Avoids exceptions, which would take many seconds for a 1 MB binary key. */
-function characterAt(bytes: Uint8Array, at: number): readonly [length: number, char: string | undefined] {
-  const first = bytes[at] as number;
-  if (first < 0x80) return [1, String.fromCharCode(first)];
-  const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  lenientDecoder ??= new TextDecoder('utf-8', { ignoreBOM: true });
-  const char = lenientDecoder.decode(bytes.subarray(at, at + length));
-  const isReplacementItself = first === 0xef && bytes[at + 1] === 0xbf && bytes[at + 2] === 0xbd;
-  return char.startsWith('\ufffd') && !isReplacementItself ? [1, undefined] : [length, char];
-}
-
-/** Returns undefined if the bytes are not UTF-8. */
+/** Returns undefined if the bytes are not UTF-8. A strict decoder would throw, which is slow. */
 export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
-  strictDecoder ??= new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
-  try {
-    return strictDecoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
+  return isUtf8(bytes as Bytes, 0, bytes.length) ? decode(bytes as Bytes) : undefined;
 }
 
 const sizeUnits = ['B', 'kB', 'MB', 'GB', 'TB', 'PB'];

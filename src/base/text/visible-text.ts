@@ -4,14 +4,14 @@
  *
  * Everything else stays as it is, including backslashes. So text that is already safe does not change.
  */
-import { escapeOf, unicodeEscape, withByteEscapes } from './go-text.js';
+import { escapeBytes, escapeOf, unicodeEscape } from './go-text.js';
 
 /** Matches C0, DEL and C1 controls, bidi controls, line and paragraph separators, and lone surrogates. */
 const controls = /[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}\p{Cs}]/gu;
 
 /** Escapes a key, a value, a name or a URL, so that it takes one line. Bytes that are not UTF-8 become `\xe9`. */
 export function visibleText(stored: string | Uint8Array): string {
-  return typeof stored === 'string' ? stored.replace(controls, escapeOf) : withByteEscapes(stored, visibleText);
+  return typeof stored === 'string' ? stored.replace(controls, escapeOf) : escapeBytes(stored, controls);
 }
 
 /** Escapes a message of ours that may quote stored text. Line breaks and tabs are kept. */

@@ -16,9 +16,26 @@ function protoName(table: string, name: string): string {
 
 export function messageJson<T>(table: Table<T>, message: T): { readonly [key: string]: JsonOut } {
   const values = message as Readonly<Record<string, unknown>>;
-  return Object.fromEntries(
-    table.fields().map(([name, , , , nested]) => [protoName(table.name, name), valueJson(values[name], nested)]),
-  );
+  const json: Record<string, JsonOut> = {};
+  for (const { name, key, nested } of fieldsOf(table)) json[key] = valueJson(values[name], nested);
+  return json;
+}
+
+interface JsonField {
+  readonly name: string;
+  readonly key: string;
+  readonly nested: Table<unknown> | undefined;
+}
+
+const knownFields = new Map<Table<unknown>, readonly JsonField[]>();
+
+function fieldsOf(table: Table<unknown>): readonly JsonField[] {
+  let fields = knownFields.get(table);
+  if (fields === undefined) {
+    fields = table.fields().map(([name, , , , nested]) => ({ name, key: protoName(table.name, name), nested }));
+    knownFields.set(table, fields);
+  }
+  return fields;
 }
 
 /** Converts a field's value. Returns undefined for a zero value, which is omitted. */

@@ -3,14 +3,30 @@ import type { Bytes } from '../../base/bytes.js';
 
 export type Text = string | Bytes | readonly Text[];
 
-export function textBytes(text: Text): Buffer {
-  const parts: Uint8Array[] = [];
-  collect(text, parts);
-  return Buffer.concat(parts);
-}
+const chunkBytes = 256 << 10;
+/** The most UTF-8 bytes that one UTF-16 code unit takes. */
+const charBytesMax = 3;
+const chunk = Buffer.allocUnsafeSlow(chunkBytes);
 
-function collect(text: Text, parts: Uint8Array[]): void {
-  if (typeof text === 'string') parts.push(Buffer.from(text));
-  else if (text instanceof Uint8Array) parts.push(text);
-  else for (const part of text as readonly Text[]) collect(part, parts);
+/** Passes the bytes of a text to `write`, which may keep them. Short parts are joined, up to the size of a chunk. */
+export function writeText(text: Text, write: (bytes: Uint8Array) => void): void {
+  let end = 0;
+  const flush = () => {
+    if (end > 0) write(Buffer.from(chunk.subarray(0, end)));
+    end = 0;
+  };
+  const add = (part: Text): void => {
+    if (typeof part !== 'string' && !(part instanceof Uint8Array)) return part.forEach(add);
+    const bytesMax = typeof part === 'string' ? charBytesMax * part.length : part.length;
+    if (end + bytesMax > chunkBytes) flush();
+    if (bytesMax > chunkBytes) write(typeof part === 'string' ? Buffer.from(part) : part);
+    else if (part === '\n') chunk[end++] = 0x0a;
+    else if (typeof part === 'string') end += chunk.write(part, end);
+    else {
+      chunk.set(part, end);
+      end += part.length;
+    }
+  };
+  add(text);
+  flush();
 }

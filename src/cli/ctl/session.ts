@@ -23,7 +23,7 @@ import { contextSettings, type Identity, identityOf, openChannel } from './conne
 import { readVariables, variablesText } from './environment.js';
 import { badArguments, badFeature, exitCodeOf, goErrorText, isExpected, isNoResponse } from './failure.js';
 import { isServedLocally, MemberCalls } from './member-calls.js';
-import { type Text, textBytes } from './output-text.js';
+import { type Text, writeText } from './output-text.js';
 import { formatted, type Printable } from './printable.js';
 import { closeInput, promptBeforeTyping } from './stdin.js';
 
@@ -237,7 +237,7 @@ export class Session {
   }
 
   print(text: Text): void {
-    this.output.out(textBytes(text));
+    writeText(text, (bytes) => this.output.out(bytes));
   }
 
   show(printable: Printable): void {

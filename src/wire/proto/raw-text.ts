@@ -6,7 +6,7 @@
  * different, and are written back unchanged.
  */
 import { type Bytes, concatBytes, text, utf8 } from '../../base/bytes.js';
-import { isUtf8 } from '../../base/text/utf8.js';
+import { characterLength } from '../../base/text/utf8.js';
 
 const firstSurrogate = 0xdc00;
 const rawByte = /([\udc80-\udcff])/u;
@@ -19,7 +19,7 @@ export function decodeRawText(bytes: Bytes): string {
   let raw = '';
   let from = 0;
   for (let at = 0; at < bytes.length;) {
-    const length = characterLength(bytes, at);
+    const length = characterLength(bytes, at, bytes.length);
     if (length === 0) {
       raw += text(bytes.subarray(from, at)) + String.fromCharCode(firstSurrogate + (bytes[at] as number));
       from = at + 1;
@@ -27,13 +27,6 @@ export function decodeRawText(bytes: Bytes): string {
     at += length || 1;
   }
   return raw + text(bytes.subarray(from));
-}
-
-/** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
-function characterLength(bytes: Bytes, at: number): number {
-  for (let length = 1; length <= 4 && at + length <= bytes.length; length++)
-    if (isUtf8(bytes, at, at + length)) return length;
-  return 0;
 }
 
 /** The reverse of `decodeRawText`. */

@@ -35,6 +35,7 @@ import { WatcherMemory } from '../../proxy/grpc/watch/watcher-memory.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
+import { spaceOutFullCollections } from '../server/startup/engine-tuning.js';
 import { type GrpcProxySettings, readGrpcProxySettings } from './grpc-proxy-settings.js';
 
 /** Returns 0 once the proxy is running, or 1 if it fails to start. */
@@ -78,6 +79,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) }, upstreamLimits);
   await Promise.all(channel.endpoints.map((endpoint) => rejectLoop(endpoint, listenAddr)));
   const { minTimeMs, intervalMs, timeoutMs, streamsMax } = clientLimits;
+  spaceOutFullCollections(memoryLimitBytes);
   limitGarbage(memoryLimitBytes);
   const proxy = new GrpcProxy({
     ...settings,

@@ -44,6 +44,7 @@ function hedgedRead(
     memory: unlimitedMemory,
     send,
     sendPart: send,
+    sendBorrowedPart: send,
     reply: send,
     beginMessage: nothing,
     end: nothing,

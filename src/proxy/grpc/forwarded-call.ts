@@ -188,7 +188,7 @@ export class ForwardedCall extends RequestCall {
     if (!this.#isInMessage) this.#client.beginMessage(part.length + call.partBytesLeft);
     this.#hasResponded = true;
     this.#isInMessage = call.partBytesLeft > 0;
-    this.#client.sendPart(part.slice());
+    this.#client.sendBorrowedPart(part);
     this.#pauseIfBlocked();
   }
 

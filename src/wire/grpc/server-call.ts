@@ -181,6 +181,16 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
     this.connection.updateAccount();
   }
 
+  sendBorrowedPart(part: Bytes): void {
+    if (this.ended) return;
+    const { sender } = this.connection.http2;
+    sender.enqueue(this, part);
+    this.unsentPartBytes -= part.length;
+    sender.pumpStream(this);
+    sender.copyIfQueued(this, part);
+    this.connection.updateAccount();
+  }
+
   copyQueued(): void {
     this.connection.http2.sender.copyQueued(this);
   }

@@ -103,6 +103,8 @@ export interface Call {
   allocatePart(): Bytes;
   /** Sends the next part of the current message. It is not copied, so the caller must not modify it. */
   sendPart(part: Bytes): void;
+  /** Like `sendPart`, for bytes that the caller will reuse. It copies them only if they have to wait. */
+  sendBorrowedPart(part: Bytes): void;
   /** Copies the parts that are still queued, so that they do not keep the buffer from which they were cut. */
   copyQueued?(): void;
   /** Ends the call with status OK. */

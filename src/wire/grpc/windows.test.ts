@@ -67,6 +67,25 @@ test('a message sent in parts arrives whole', () => {
   deepEqual(record.status, [0, '']);
 });
 
+test('a borrowed part may be overwritten at once, even if it has to wait for the window', () => {
+  const { pipe, methods } = setUp();
+  const record = new Record();
+  pipe.client.call(head(unary), utf8('wait'), record);
+  pipe.settle();
+  const call = methods.unary.calls[0] as Call;
+  const letters = [...'abcdefghijklmnopqrstuvwxyz'].map((letter) => letter.repeat(65_536));
+  const part = new Uint8Array(65_536);
+  call.beginMessage(letters.length * part.length);
+  for (const text of letters) {
+    part.set(utf8(text));
+    call.sendBorrowedPart(part);
+  }
+  part.fill(0);
+  call.end();
+  pipe.settle();
+  ok(record.messages[0] === letters.join(''));
+});
+
 test('a message of 2 MiB passes through a window of 64 KiB, and one more byte is refused', () => {
   const { pipe } = setUp();
   for (const [length, status] of [

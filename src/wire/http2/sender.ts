@@ -135,6 +135,12 @@ export class Sender<S extends Stream> {
     stream.queueOffset = 0;
   }
 
+  /** Replaces a chunk by a copy if some of it is still queued, so that its owner may reuse it. */
+  copyIfQueued({ queue }: S, chunk: Bytes): void {
+    const at = queue.lastIndexOf(chunk);
+    if (at >= 0) queue[at] = chunk.slice();
+  }
+
   #release(chunk: Bytes): void {
     if (this.#pooled.size > 0 && this.#pooled.delete(chunk)) this.output.pool.free(chunk);
   }

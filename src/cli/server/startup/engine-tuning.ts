@@ -31,7 +31,8 @@ export function tuneCollector(limitBytes: () => number, cores = availableParalle
   limitGarbage(limitBytes);
 }
 
-function spaceOutFullCollections(limitBytes: () => number): void {
+/** The part of `tuneCollector` that also suits a proxy, which passes on many buffers and keeps few. */
+export function spaceOutFullCollections(limitBytes: () => number): void {
   const growth = new HeapGrowth();
   let percent = baseGrowthPercent;
   const setFlag = () => setFlagsFromString(`--heap-growing-percent=${percent}`);

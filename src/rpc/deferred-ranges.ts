@@ -12,7 +12,8 @@ import type { DetachStatus, PinnedReader } from '../mvcc/pins.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 
-const partBytes = 1 << 16;
+/** Holds the latest part of any range. */
+const partBuffer = new Uint8Array(1 << 16);
 
 export class DeferredRanges implements PinnedReader {
   readonly pinnedRevision: number;
@@ -20,6 +21,8 @@ export class DeferredRanges implements PinnedReader {
   /** The ranges that have not been read to their end, and the cursors of those that have been opened. */
   readonly #remaining: Map<DeferredRange, RangeCursor | undefined>;
   #current: DeferredRange | undefined;
+  /** A cursor that is done. A new one costs more than reading a key. */
+  #spare: RangeCursor | undefined;
   #remainingBytes = 0;
   /** The owner increments this whenever the call is writable. */
   progress = 0;
@@ -60,7 +63,8 @@ export class DeferredRanges implements PinnedReader {
   #cursorOf(range: DeferredRange): RangeCursor {
     const opened = this.#remaining.get(range);
     if (opened !== undefined) return opened;
-    const cursor = new RangeCursor(this.#store);
+    const cursor = this.#spare ?? new RangeCursor(this.#store);
+    this.#spare = undefined;
     cursor.owner = this;
     cursor.kvTag = range.prevKvTag;
     cursor.kvsOnly = range.prevKvTag !== undefined;
@@ -69,8 +73,11 @@ export class DeferredRanges implements PinnedReader {
     return cursor;
   }
 
-  /** Returns the next part of `range`, which is empty while the range is planned. Undefined after the last part. */
-  next(range: DeferredRange, bytesMax = partBytes): Bytes | undefined {
+  /**
+   * Returns the next part of `range`, which is empty while the range is planned. Undefined after the last part. The bytes
+   * are valid until the next call.
+   */
+  next(range: DeferredRange, bytesMax = partBuffer.length): Bytes | undefined {
     const cursor = this.#cursorOf(range);
     if (range !== this.#current) {
       this.#current = range;
@@ -78,14 +85,14 @@ export class DeferredRanges implements PinnedReader {
     }
     if (cursor.done) {
       this.#remaining.delete(range);
+      this.#spare = cursor;
       return undefined;
     }
     if (!cursor.plan(workSizes.readCost / 2)) return noBytes;
     check(cursor.bodyBytes === range.length, 'a range has the same length whenever it is read at one revision');
-    const part = new Uint8Array(Math.min(bytesMax, this.#remainingBytes));
-    const length = cursor.fill(part, 0, part.length);
+    const length = cursor.fill(partBuffer, 0, Math.min(bytesMax, partBuffer.length, this.#remainingBytes));
     this.#remainingBytes -= length;
-    return length === part.length ? part : part.slice(0, length);
+    return partBuffer.subarray(0, length);
   }
 
   close(): void {
@@ -99,7 +106,7 @@ export function readFullBody(store: Store, pieces: readonly Piece[]): Bytes {
   const parts: Bytes[] = [];
   for (const piece of pieces) {
     if (!isDeferred(piece)) parts.push(piece);
-    else for (let part = ranges.next(piece); part !== undefined; part = ranges.next(piece)) parts.push(part);
+    else for (let part = ranges.next(piece); part !== undefined; part = ranges.next(piece)) parts.push(part.slice());
   }
   ranges.close();
   return concatBytes(parts);

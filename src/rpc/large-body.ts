@@ -59,7 +59,9 @@ function* sendPieces(call: Call, pieces: Piece[], store: Store, lostError: Error
       const mayScan = isDeferred(piece) && piece.request.rangeEnd.length > 0;
       leftBytes -= mayScan ? sliceBytes / 2 : Math.max(stepBytesMin, part?.length ?? 0);
       if (part === undefined || part === piece) delete pieces[next++];
-      if (part !== undefined && part.length > 0) call.sendPart(part);
+      if (part === undefined || part.length === 0) continue;
+      if (part === piece) call.sendPart(part);
+      else call.sendBorrowedPart(part);
     }
   } finally {
     ranges?.close();

@@ -79,6 +79,7 @@ export function hashAll(store: Store, budget = new Budget()): Work<number> {
 
 function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
   const revision = new Uint8Array(revisionBytes + 1);
+  const { checksum = crc32c } = values;
   let sum = 0;
   for (const name of etcdBuckets) {
     sum = crc32c(utf8(name), 0, name.length, sum);
@@ -86,7 +87,7 @@ function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
       yield* scanValues(values, {}, budget, (main, sub, tombstone, value, skippedBytes) => {
         budget.left -= value.length + skippedBytes + visitCostBytes;
         const length = writeRevision(revision, 0, main, sub, tombstone);
-        sum = crc32c(value, 0, value.length, crc32c(revision, 0, length, sum));
+        sum = checksum(value, 0, value.length, crc32c(revision, 0, length, sum));
       });
     } else {
       yield* scanRecords(values, name, budget, (key, value) => {

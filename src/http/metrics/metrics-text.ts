@@ -69,42 +69,47 @@ export function metricsText(families: readonly Family[], format = prometheusText
 }
 
 function pushHistogram(lines: string[], format: TextFormat, name: string, labels: Labels, histogram: Histogram): void {
+  const text = labelText(labels);
+  // Labels are sorted by name, except a bucket's `le`, which is last.
+  const bucket = `${name}_bucket${text === '' ? '{' : `${text.slice(0, -1)},`}le="`;
   let total = 0;
   for (const [i, bound] of histogram.bounds.entries()) {
     total += histogram.counts[i] as number;
-    lines.push(`${name}_bucket${labelText({ ...labels, le: format.value(bound) })} ${format.count(total)}`);
+    lines.push(`${bucket}${format.value(bound)}"} ${format.count(total)}`);
   }
   const count = format.count(histogram.count);
-  lines.push(`${name}_bucket${labelText({ ...labels, le: '+Inf' })} ${count}`);
-  lines.push(`${name}_sum${labelText(labels)} ${format.value(histogram.sum)}`);
-  lines.push(`${name}_count${labelText(labels)} ${count}`);
+  lines.push(`${bucket}+Inf"} ${count}`);
+  lines.push(`${name}_sum${text} ${format.value(histogram.sum)}`);
+  lines.push(`${name}_count${text} ${count}`);
 }
 
-/** Labels are sorted by name, except a bucket's `le`, which is last. */
 function labelText(labels: Labels): string {
-  const names = Object.keys(labels).sort((a, b) => (a === 'le' ? 1 : b === 'le' ? -1 : a < b ? -1 : 1));
-  if (names.length === 0) return '';
-  return `{${names.map((name) => `${name}="${escapeLabel(labels[name] as string)}"`).join(',')}}`;
+  let text = '';
+  for (const name of Object.keys(labels).sort())
+    text += `${text === '' ? '{' : ','}${name}="${escapeLabel(labels[name] as string)}"`;
+  return text === '' ? '' : `${text}}`;
 }
+
+const escapes: Readonly<Record<string, string>> = { '\\': '\\\\', '\n': '\\n', '"': '\\"' };
+const escapeOf = (char: string) => escapes[char] ?? char;
 
 function escapeHelp(text: string): string {
-  return text.replace(/\\/g, '\\\\').replace(/\n/g, '\\n');
+  return text.replace(/[\\\n]/g, escapeOf);
 }
 
 function escapeLabel(text: string): string {
-  return escapeHelp(text).replace(/"/g, '\\"');
+  // Testing is faster than replacing nothing.
+  return /[\\\n"]/.test(text) ? text.replace(/[\\\n"]/g, escapeOf) : text;
 }
-
-/** Go switches to scientific notation at this power of ten. */
-const scientificExponentMin = 6;
 
 /** Like `strconv.FormatFloat(value, 'g', -1, 64)`: `0.001`, `123456`, `1.234567e+06`, `4e-05`. */
 export function goFloat(value: number): string {
   if (value === 0) return '0';
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'NaN' : value > 0 ? '+Inf' : '-Inf';
+  // Go uses scientific notation outside this range.
+  if (Math.abs(value) >= 1e-4 && Math.abs(value) < 1e6) return String(value);
   const [mantissa = '', power = ''] = value.toExponential().split('e');
   const exponent = Number(power);
-  if (exponent >= -4 && exponent < scientificExponentMin) return String(value);
   const size = String(Math.abs(exponent)).padStart(2, '0');
   return `${mantissa}e${exponent < 0 ? '-' : '+'}${size}`;
 }

@@ -1,11 +1,12 @@
 // Proves: a read of a small compressed value unpacks little, the cache holds as many such blocks as its bytes allow, and
-// it returns the right values after its ring has been overwritten.
+// it returns the right values after its ring has been overwritten. Large values that are read in turn are not loaded each time.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { utf8 } from '../../base/bytes.js';
+import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { Decompressor } from '../../wire/lz.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
+import { Block } from './block.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const [cacheBytes, valueBytes] = [4 << 20, 256];
@@ -48,3 +49,21 @@ test('values that exceed the cache are read correctly', async (t) => {
   ok(readAll().length > 0);
   await values.close();
 });
+
+for (const kind of ['plain', 'compressed']) {
+  test(`large ${kind} values that are read in turn are loaded twice`, async (t) => {
+    const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
+    const large = [2, 3, 4].map((main) => ({ main, value: new Uint8Array(500_000).fill(main) }));
+    values.append(1, 0, false, valueAt(1));
+    for (const { main, value } of large) values.append(main, 0, false, value);
+    await committed(values);
+    values.drop(1, 0, false);
+    if (kind === 'compressed') await defragmented(values);
+    equal(values.diskBytes < 500_000, kind === 'compressed');
+    const loads = t.mock.method(Block.prototype, 'openStored');
+    for (let round = 0; round < 10; round++)
+      for (const { main, value } of large) ok(equalBytes(values.get(main, 0) ?? noBytes, value));
+    equal(loads.mock.callCount(), 2 * large.length);
+    await values.close();
+  });
+}

@@ -1,7 +1,10 @@
 /**
  * A cache of recently read blocks, in memory that is allocated once. Blocks lie one after the other in a ring, so each
- * takes only its own length, and a new one overwrites the oldest. A direct-mapped table finds them. Blocks above
- * `blockBytesMax` bypass the cache, except that the most recent one is kept.
+ * takes only its own length, and a new one overwrites the oldest. A direct-mapped table finds them.
+ *
+ * A block above `blockBytesMax` stays in the buffer that it was read into, because most are read only once. It enters
+ * the ring if it has a single value and is loaded again soon. That happens when several large responses take turns, and
+ * each would otherwise load its whole value for every part that it sends.
  */
 import { noBytes } from '../../base/bytes.js';
 import { type ByteView, byteView } from '../../wire/lz.js';
@@ -16,7 +19,10 @@ import type { ValueFile } from './value-file.js';
 const arenaBytesMax = 4 << 20;
 const empty = -1;
 
-/** The fields of a slot of the table. `position` counts all bytes that the ring has taken before the block. */
+/**
+ * The fields of a slot of the table. `position` counts all bytes that the ring has taken before the block. For a large
+ * block that is not in the ring, `length` is 0, and `position` is the value of `#largeBytes` when it was loaded.
+ */
 const slot = { fileNumber: 0, offset: 1, position: 2, length: 3, fields: 4 };
 
 /** Two misses within this distance indicate a scan of the file, which enables read-ahead. */
@@ -31,6 +37,8 @@ export class BlockCache {
   readonly #arenas: (ByteView | undefined)[] = [];
   /** The position of the next block. */
   #head = 0;
+  /** The total size of the large blocks that have been loaded. */
+  #largeBytes = 0;
   readonly #windows: ReadWindows;
   /** Position of the last miss. */
   #missValueFile = empty;
@@ -64,16 +72,17 @@ export class BlockCache {
     const table = this.#table;
     // The blocks of one file take consecutive slots, so they do not displace each other.
     const at = ((number + (Math.imul(source.number, 0x9e3779b1) >>> 2)) % this.#slots) * slot.fields;
-    if (!this.#holds(at, source.number, offset)) {
+    const isSameBlock = table[at + slot.fileNumber] === source.number && table[at + slot.offset] === offset;
+    if (!isSameBlock || !this.#isInRing(at)) {
       this.#load(source, offset, source.endOf(number), block);
-      if (block.end > blockBytesMax) {
-        this.#largeBlock = { bytes: block.bytes, view: block.view, end: block.end };
-        return;
-      }
+      const isCached =
+        block.end <= blockBytesMax || (isSameBlock && source.rowsOf(number) === 1 && this.#isWorthCaching(at, block));
+      const position = isCached ? this.#append(block) : this.#keepLarge(block);
       table[at + slot.fileNumber] = source.number;
       table[at + slot.offset] = offset;
-      table[at + slot.position] = this.#append(block);
-      table[at + slot.length] = block.end;
+      table[at + slot.position] = position;
+      table[at + slot.length] = isCached ? block.end : 0;
+      if (!isCached) return;
     }
     const position = table[at + slot.position] as number;
     const { bytes, view } = this.#arenaAt(position);
@@ -81,16 +90,30 @@ export class BlockCache {
     block.reopen(bytes, view, start, start + (table[at + slot.length] as number));
   }
 
-  /** Whether the slot at `at` describes this block, and the ring has not overwritten it. */
-  #holds(at: number, fileNumber: number, offset: number): boolean {
-    const table = this.#table;
-    const isSameBlock = table[at + slot.fileNumber] === fileNumber && table[at + slot.offset] === offset;
-    const isKept = this.#head - (table[at + slot.position] as number) <= this.#ringBytes;
-    return isSameBlock && isKept && table[at + slot.length] !== 0;
+  /** Whether the block of the slot at `at` has been copied into the ring, and not been overwritten. */
+  #isInRing(at: number): boolean {
+    const ageBytes = this.#head - (this.#table[at + slot.position] as number);
+    return this.#table[at + slot.length] !== 0 && ageBytes <= this.#ringBytes;
+  }
+
+  /** Whether a large block, which the slot at `at` has seen before, would still be in the ring if it had been cached. */
+  #isWorthCaching(at: number, block: Block): boolean {
+    const ageBytes = this.#largeBytes - (this.#table[at + slot.position] as number);
+    return this.#table[at + slot.length] === 0 && ageBytes <= this.#ringBytes && block.end <= this.#arenaBytes;
+  }
+
+  /** Keeps a large block until the next miss, and returns the position for its slot. */
+  #keepLarge({ bytes, view, end }: Block): number {
+    this.#largeBlock = { bytes, view, end };
+    this.#largeBytes += end;
+    return this.#largeBytes;
   }
 
   /** Copies a block into the ring, and returns its position. */
-  #append({ bytes, end }: Block): number {
+  #append(block: Block): number {
+    const { bytes, end } = block;
+    // A large value is unpacked only when it is read.
+    if (block.hasPackedValues) block.value();
     const freeBytes = this.#arenaBytes - this.#startOf(this.#head);
     const position = end > freeBytes ? this.#head + freeBytes : this.#head;
     this.#arenaAt(position).bytes.set(bytes.subarray(0, end), this.#startOf(position));

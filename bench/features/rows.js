@@ -231,7 +231,7 @@ function leaseRows({ valueBytes }, draw) {
       [`grpc: describe ${lease}`]: members({ ...grant, work: 'time-to-live', total: Math.max(keys, 100) }, granted),
       ...(rangeKeys === 1 && {
         'grpc: renew a lease': members({ ...grant, work: 'renew' }, granted),
-        'proxy: renew a lease': proxy({ ...grant, work: 'renew' }, 'grpc-proxy', granted),
+        'proxy: renew a lease': proxy({ ...grant, work: 'renew', clients: 400 }, 'grpc-proxy', granted),
         [`grpc: list ${keys} leases`]: members({ ...grant, work: 'leases', total: 200 }, granted),
       }),
     };

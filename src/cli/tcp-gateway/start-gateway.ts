@@ -18,6 +18,7 @@ import { SrvEndpoints } from '../../proxy/tcp/srv-endpoints.js';
 import { TcpGateway } from '../../proxy/tcp/tcp-gateway.js';
 import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
+import { spaceOutFullCollections } from '../server/startup/engine-tuning.js';
 import { unusedDiscoveryWarning } from '../unused-discovery.js';
 import { type GatewaySettings, readGatewaySettings } from './gateway-settings.js';
 
@@ -57,11 +58,13 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   const own = new OwnAddress(address.host, address.port);
   await Promise.all(endpoints.map((endpoint) => rejectLoop(endpoint, own, settings)));
   if (endpoints.length === 0) throw new StartupError('no endpoints found');
+  const memoryLimitBytes = trackMemoryLimit();
+  spaceOutFullCollections(memoryLimitBytes);
   const gateway = await TcpGateway.listen({
     ...{ address, endpoints, dialing, retryDelayMs, log },
     descriptorsMax: fdLimit(),
     connectionBytes: trackConnectionBytes(),
-    memoryLimitBytes: trackMemoryLimit(),
+    memoryLimitBytes,
   });
   const srvTimer = srv?.poll(retryDelayMs, (changed) => void gateway.setEndpoints(changed));
   stopOnSignals(log, () => {

@@ -15,10 +15,12 @@ import type { ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { DatabaseSource } from '../../wire/database-source.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
+import { checksum } from '../checksum.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 
 /** A `ValueStore` over a bbolt file. Each scan rereads the file, and only the `meta` records are kept in memory. */
 class DatabaseValues extends MemoryValues {
+  readonly checksum = checksum;
   readonly #file: BoltFile;
 
   constructor(source: DatabaseSource) {

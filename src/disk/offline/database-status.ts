@@ -49,10 +49,9 @@ function statusOf(file: BoltFile): DatabaseStatus {
     const cursor = content.open();
     while (cursor.next()) {
       const { bytes, keyStart, keyEnd, valueEnd } = cursor.page;
-      hash = checksum(bytes, keyStart, keyEnd, hash);
-      // Nested buckets are not hashed.
+      // Only the name of a nested bucket is hashed.
+      hash = checksum(bytes, keyStart, cursor.isBucket ? keyEnd : valueEnd, hash);
       if (cursor.isBucket) continue;
-      hash = checksum(bytes, keyEnd, valueEnd, hash);
       if (name === buckets.key) revision = keys.add(cursor.page);
       else if (name === buckets.meta && equalBytes(cursor.key(), storageVersionKey)) version = text(cursor.value());
     }

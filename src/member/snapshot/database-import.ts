@@ -20,7 +20,7 @@ const entryOverheadBytes = 200;
 const recordOverheadBytes = 600;
 const recordBuckets: ReadonlySet<string> = new Set([...etcdBuckets.filter((name) => name !== buckets.key), buckets.v2]);
 
-/** Receives the contents of a database. */
+/** Receives the contents of a database. The bytes are valid only during a call, because pages share a buffer. */
 export type DatabaseSink = Pick<ValueStore, 'append' | 'setRecord'>;
 
 export class DatabaseImport {
@@ -67,7 +67,6 @@ export class DatabaseImport {
     const problem = revision.read(bytes, keyStart, keyEnd);
     if (problem !== undefined) throw new BoltError(id, problem);
     this.revisions++;
-    // The store keeps the value, but the buffer of the page is reused.
-    this.#values.append(revision.main, revision.sub, revision.tombstone, value.slice());
+    this.#values.append(revision.main, revision.sub, revision.tombstone, value);
   }
 }

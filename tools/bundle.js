@@ -8,7 +8,7 @@ import { SourceMap } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { build, buildSync } from 'esbuild';
-import { compiledCodePath, openBundle } from '../dist/cli/bundle.js';
+import { compiledCodePath, openBundle, wrapBundle } from '../dist/cli/bundle.js';
 import { renameNow } from '../dist/disk/platform.js';
 import { staticImports } from './bundle-imports.js';
 import { root } from './run.js';
@@ -84,7 +84,8 @@ async function bundle(part) {
     join(unfinished, `${part}.lines.json`),
     JSON.stringify(lineTable(JSON.parse(map), code.split('\n').length)),
   );
-  writeFileSync(join(unfinished, `${part}.cjs`), withLazyModules(code, brief.has(part) ? '[^"]+' : rare.join('|')));
+  const lazyNames = brief.has(part) ? '[^"]+' : rare.join('|');
+  writeFileSync(join(unfinished, `${part}.cjs`), wrapBundle(withLazyModules(code, lazyNames)));
 }
 
 /**

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { after, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { compiledCodePath, openBundle } from './bundle.js';
+import { compiledCodePath, openBundle, wrapBundle } from './bundle.js';
 import { Program } from './fixtures/launched-program.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'quorate-bundle-'));
@@ -80,7 +80,7 @@ test('log lines name the sources', async () => {
 test('modules that were compiled after a bundle are loaded instead of it', () => {
   const folder = join(dir, 'dist', 'bundle');
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'part.cjs'), 'module.exports = { answer: 42 };');
+  writeFileSync(join(folder, 'part.cjs'), wrapBundle('module.exports = { answer: 42 };'));
   deepEqual(openBundle('part', folder)?.run(), { answer: 42 });
   const modules = join(dir, 'dist', '.tsbuildinfo');
   writeFileSync(modules, '');

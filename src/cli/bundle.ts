@@ -14,8 +14,11 @@ import { mapStackTraces, scriptName } from './bundle-lines.js';
 
 const bundleFolder = fileURLToPath(new URL('../bundle/', import.meta.url));
 
-/** The wrapper that Node puts around a CommonJS module. `moduleUrl` replaces `import.meta.url`. */
-const wrapper = ['(function (module, require, moduleUrl) {', '\n})'] as const;
+/**
+ * Adds a wrapper like the one that Node puts around a CommonJS module. `moduleUrl` replaces `import.meta.url`. The build
+ * does this, because a start would have to copy megabytes of source into the heap for it.
+ */
+export const wrapBundle = (code: string): string => `(function (module, require, moduleUrl) {${code}\n})`;
 
 export interface Bundle {
   readonly script: Script;
@@ -30,7 +33,7 @@ export function openBundle(name: string, folder = bundleFolder): Bundle | undefi
   const modules = statSync(join(folder, '..', '.tsbuildinfo'), { throwIfNoEntry: false });
   if (bundle === undefined || (modules !== undefined && modules.mtimeMs > bundle.mtimeMs)) return undefined;
   const cachedData = readCodeCache(compiledCodePath(name, folder));
-  const script = new Script(wrapper.join(readFileSync(path, 'latin1')), {
+  const script = new Script(readFileSync(path, 'latin1'), {
     // Use a fixed name instead of the install path, because V8's code cache keeps the name it was built with.
     filename: scriptName(name),
     ...(cachedData !== undefined && { cachedData }),

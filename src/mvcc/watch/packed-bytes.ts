@@ -5,12 +5,15 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { growInto } from '../../base/bytes.js';
+import { ChunkPool, chunkBytes } from '../../wire/http2/output.js';
 
-const chunkBytes = 64 * 1024;
 /** Longer arrays get a chunk of their own. */
 const packedMax = chunkBytes / 8;
 /** `clear` frees columns that are longer than this. */
 const reusedCountMax = 4096;
+
+/** Holds the chunks of cleared instances until the next collection. New ones for each slice would cause many. */
+const pool = new ChunkPool(0);
 
 export class PackedBytes {
   #chunks: Bytes[] = [new Uint8Array(chunkBytes)];
@@ -31,7 +34,7 @@ export class PackedBytes {
     this.bytes += length;
     if (length > packedMax) return this.#addEntry(this.#chunks.push(new Uint8Array(bytes)) - 1, 0, length);
     if (this.#used + length > chunkBytes) {
-      this.#currentChunk = this.#chunks.push(new Uint8Array(chunkBytes)) - 1;
+      this.#currentChunk = this.#chunks.push(pool.allocate()) - 1;
       this.#used = 0;
     }
     const start = this.#used;
@@ -63,7 +66,7 @@ export class PackedBytes {
       this.#starts = new Uint32Array(16);
       this.#ends = new Uint32Array(16);
     }
-    if (this.#chunks.length > 1) this.#chunks = this.#chunks.slice(0, 1);
+    if (this.#chunks.length > 1) for (const chunk of this.#chunks.splice(1)) pool.free(chunk);
     this.#currentChunk = this.#used = this.#count = this.bytes = 0;
   }
 

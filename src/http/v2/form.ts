@@ -29,6 +29,8 @@ const [space, percent, ampersand, plus, semicolon] = [0x20, 0x25, 0x26, 0x2b, 0x
 const hexDigitValues = Int8Array.from({ length: 0x100 }, (_, byte) =>
   '0123456789abcdef'.indexOf(String.fromCharCode(byte).toLowerCase()),
 );
+/** By byte: 1 if it does not stand for itself. A comparison would often be mispredicted, because digits lie between these. */
+const isSpecial = Uint8Array.from({ length: 0x100 }, (_, byte) => Number([percent, plus, semicolon].includes(byte)));
 const slab = new Slab();
 
 /** Parses the parameters, or returns an error text. The result does not reference `body`. */
@@ -89,7 +91,7 @@ function unescaped(escaped: Bytes, start: number, end: number): Bytes | undefine
   let combinedBits = 0;
   for (let at = start; at < end; at++) {
     let byte = escaped[at] as number;
-    if (byte <= semicolon) {
+    if (isSpecial[byte] === 1) {
       if (byte === semicolon) return undefined;
       if (byte === plus) byte = space;
       else if (byte === percent) {

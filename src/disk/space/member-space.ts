@@ -163,7 +163,8 @@ export class MemberSpace implements DiskSpace {
   /** Called when a snapshot did not fit, and its file has been removed. */
   onSnapshotRejected(): void {
     this.data.measure();
-    this.#spaceAtRejection = this.data.availableBytes + this.data.reservedBytes;
+    // Keep the most, because a transfer's value files take space only until the next attempt removes them.
+    this.#spaceAtRejection = Math.max(this.#spaceAtRejection ?? 0, this.data.availableBytes + this.data.reservedBytes);
   }
 
   /** Called when a snapshot may fit after all. Measuring cannot detect that, as the next transfer takes the space. */

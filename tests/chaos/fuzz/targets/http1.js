@@ -68,7 +68,7 @@ function served(chunks) {
   const requests = [];
   /** @type {import('../../../../dist/net/http1/server.js').Http1Serve} */
   const serve = (exchange) => {
-    const request = { head: exchange.head, body: '', end: '' };
+    const request = { head: { ...exchange.head, connection: undefined }, body: '', end: '' };
     requests.push(request);
     const finish = (reason = 'complete') => {
       request.end = reason;

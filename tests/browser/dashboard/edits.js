@@ -24,7 +24,7 @@ export const edits = {
     equal(await given.root.get(limitsKey), limits(1));
     equal(await editor.inputValue(), '["mine"]', 'typed text is never lost');
     await page.getByRole('button', { name: /^Overwrite revision/ }).click();
-    await page.getByRole('button', { name: 'Edit' }).waitFor();
+    await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
     equal(await given.root.get(limitsKey), '["mine"]');
     await end(opened);
   },
@@ -41,7 +41,7 @@ export const edits = {
     await page.getByRole('button', { name: 'theirs: 9000' }).click();
     deepEqual(JSON.parse(await editor.inputValue()), joined(9000));
     await page.getByRole('button', { name: /^Overwrite revision/ }).click();
-    await page.getByRole('button', { name: 'Edit' }).waitFor();
+    await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
     equal(await given.root.get(limitsKey), JSON.stringify(joined(9000)));
     await end(opened);
   },
@@ -101,7 +101,7 @@ export const edits = {
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByText(/^Someone else deleted this key/).waitFor();
     await page.getByRole('button', { name: 'Save' }).click();
-    await page.getByRole('button', { name: 'Edit' }).waitFor();
+    await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
     equal(await given.root.get(limitsKey), limits(2));
     await end(opened);
   },
@@ -125,7 +125,7 @@ export const edits = {
     await page.goto(`${given.cluster.url}/ui/${limitsHash}`);
     equal(await editor.inputValue(), '{"kept": true}');
     await page.getByRole('button', { name: 'Cancel' }).click();
-    await page.getByRole('button', { name: 'Edit' }).waitFor();
+    await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
     await end(opened);
   },
 
@@ -147,7 +147,7 @@ export const edits = {
     await given.root.put('hosts', 'a\r\nb\r\ntheirs\r\n');
     await page.getByRole('button', { name: 'Save' }).click();
     await page.getByRole('button', { name: /^Overwrite revision/ }).click();
-    await page.getByRole('button', { name: 'Edit' }).waitFor();
+    await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
     equal(await given.root.get('hosts'), 'mine\r\nb\r\ntheirs\r\n');
     await end(opened);
   },

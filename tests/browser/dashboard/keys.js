@@ -119,7 +119,9 @@ export const keys = {
     const { page } = opened;
     const older = page.getByRole('button', { name: 'Older versions' });
     await older.waitFor();
-    await page.route('**/v3/kv/range', (route) => route.fulfill({ status: 503, json: { message: 'no leader' } }));
+    await page.route('**/v3/kv/range', (route) =>
+      route.fulfill({ status: 503, json: { code: 14, message: 'no leader' } }),
+    );
     await older.click();
     await page.locator('.history').getByText('no leader').waitFor();
     await page.unroute('**/v3/kv/range');

@@ -45,7 +45,7 @@ const stages = [
   ['garbage collection', /^\(garbage collector\)/],
   ['peer connections', / (net\/peers|wire\/peer)\//],
   ['client connections', / (net|wire\/http2|wire\/grpc)\//],
-  ['log', / (wire\/wal\/|disk\/(disk|wal|member-log)\.js)/],
+  ['log', / (formats\/wal\/|disk\/(disk|wal|member-log)\.js)/],
   ['store', / (apply|mvcc|lease|disk\/values)\//],
   ['raft and requests', / (raft|member|rpc|auth)\//],
 ];

@@ -11,6 +11,7 @@ const layers = [
   'base',
   'gen',
   'wire',
+  'formats',
   'diagnosis',
   'kubernetes',
   'raft',

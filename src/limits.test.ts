@@ -40,7 +40,7 @@ const limits: Readonly<Record<string, number>> = {
   'database size': constant('src/apply/quota', 'quotaBytesDefault'),
   'lease TTL': 1000 * constant('src/lease/store', 'ttlSecondsMax'),
   'expired leases': constant('src/lease/deadlines', 'revokesPerSecondMax'),
-  'user or role name': constant('src/wire/bolt/format', 'keyBytesMax'),
+  'user or role name': constant('src/formats/bolt/format', 'keyBytesMax'),
   'password length': constant('src/rpc/auth', 'passwordBytesMax'),
   'total size of a role': constant('src/rpc/auth-limits', 'grantedBytesMax'),
   'queued password checks': constant('src/host/bcrypt-passwords', 'queueWeightMax'),

@@ -212,7 +212,7 @@ process.exitCode = missed === 0 ? 0 : 1;
 /** Runs `prove` on a copy of the built code and measures how long it takes. */
 function proven(prove) {
   const copy = mkdtempSync(join(tmpdir(), 'raft-mutant-'));
-  for (const folder of ['base', 'wire', 'raft', 'sim'])
+  for (const folder of ['base', 'wire', 'formats', 'raft', 'sim'])
     cpSync(join(root, 'dist', folder), join(copy, 'dist', folder), { recursive: true });
   cpSync(join(root, 'tests/differential/raft'), join(copy, 'tests/differential/raft'), { recursive: true });
   cpSync(join(root, 'package.json'), join(copy, 'package.json'));

@@ -1,5 +1,5 @@
 /** The error for a damaged file in a data directory. It always names the file and how to recover. */
-import { damageAdvice } from '../wire/wal/open.js';
+import { damageAdvice } from '../formats/wal/open.js';
 
 export class DamagedFile extends Error {
   override readonly name = 'DamagedFile';

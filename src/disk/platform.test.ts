@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
-import { BoltPlan, BoltWriter } from '../wire/bolt/bolt-writer.js';
+import { BoltPlan, BoltWriter } from '../formats/bolt/bolt-writer.js';
 import { readBoltRecord, rewriteDatabase } from './offline/rewritten-database.js';
 import { NodeDisk } from './os/node-disk.js';
 import { checkLockSupport, renameNow, syncFolder, syncFolderNow, tryLock } from './platform.js';

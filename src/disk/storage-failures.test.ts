@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { type Fields, silentLogger } from '../base/logger.js';
-import { DiskFailure } from '../wire/wal/disk.js';
+import { DiskFailure } from '../formats/wal/disk.js';
 import { DamagedFile } from './damage.js';
 import { formatFileOf } from './data-dir/data-format.js';
 import { nodeIo } from './node-io.js';

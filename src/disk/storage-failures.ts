@@ -5,7 +5,7 @@
  */
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/storage/unservable.js';
-import { damageAdvice } from '../wire/wal/open.js';
+import { damageAdvice } from '../formats/wal/open.js';
 import { DamagedFile, missingFileIn } from './damage.js';
 import { formatFileOf } from './data-dir/data-format.js';
 import type { Io } from './io.js';

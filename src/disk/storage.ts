@@ -3,6 +3,7 @@
 import type { Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
+import type { LogFiles } from '../formats/wal/entry-reader.js';
 import { emptyLog, type RecoveredLog } from '../member/log/recovered-log.js';
 import type { SnapshotSample, WalBatch } from '../member/ports/world.js';
 import type { SavedIndex } from '../mvcc/index/saved-index.js';
@@ -10,7 +11,6 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
-import type { LogFiles } from '../wire/wal/entry-reader.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { ExportedFiles } from './snapshot/exported-files.js';
 import type { FileReceiver } from './snapshot/incoming-files.js';

@@ -11,6 +11,7 @@ import type { ClusterId, MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/tasks/task-queue.js';
 import { openStoredValues, type StoredValues } from '../disk/values/stored-values.js';
+import type { WalBatch } from '../formats/wal/batch.js';
 import { type AssembledMember, assemble } from '../member/assembly.js';
 import { memberDefaults } from '../member/config/options.js';
 import { emptyLog } from '../member/log/recovered-log.js';
@@ -20,7 +21,6 @@ import { storeMaintenance } from '../server/store-maintenance.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Entry, HardState } from '../wire/raftpb/types.js';
-import type { WalBatch } from '../wire/wal/batch.js';
 
 const memberId = 0xa2n as MemberId;
 const own = { id: memberId, name: 'm', peerUrls: ['http://p'], clientUrls: [], isLearner: false };

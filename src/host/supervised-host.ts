@@ -9,6 +9,7 @@ import { timerDelayMs } from '../base/timers/timer-limit.js';
 import type { DamagedFile } from '../disk/damage.js';
 import { damageFromError } from '../disk/data-dir/repair-directory.js';
 import { stoppedFiles } from '../disk/scrub/stopped-files.js';
+import { damageAdvice } from '../formats/wal/open.js';
 import { bodiless, type Serve } from '../http/exchange.js';
 import { membersOnly } from '../http/members-only.js';
 import { scrapeHandler } from '../http/metrics/scrape.js';
@@ -27,7 +28,6 @@ import { type MemberStorage, type SupervisedMachine, type SupervisedMember, Supe
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
-import { damageAdvice } from '../wire/wal/open.js';
 import { recordDisplacement } from './bootstrap/displacement.js';
 import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';
 import type { HostDeps } from './host-deps.js';

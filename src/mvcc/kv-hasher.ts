@@ -3,7 +3,7 @@
 import type { Bytes } from '../base/bytes.js';
 import { utf8 } from '../base/bytes.js';
 import { combineCrc32c, crc32c } from '../base/hashes/crc32c.js';
-import type { Checksum } from '../wire/wal/format.js';
+import type { Checksum } from '../formats/wal/format.js';
 import { buckets } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
 import { revisionBytes, writeRevision } from './revision-bytes.js';

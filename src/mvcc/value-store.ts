@@ -13,7 +13,7 @@
 
 import type { Bytes } from '../base/bytes.js';
 import type { DiskSpace } from '../base/storage/disk-space.js';
-import type { Checksum } from '../wire/wal/format.js';
+import type { Checksum } from '../formats/wal/format.js';
 
 /**
  * Called for each value of a scan, with the `tombstone` flag it was appended with. The bytes are valid only during the

@@ -6,8 +6,8 @@
 import type { AuthError } from '../auth/guard.js';
 import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
+import { keyBytesMax } from '../formats/bolt/format.js';
 import type { AuthRoleGrantPermissionRequest, AuthUserGrantRoleRequest } from '../gen/etcdserverpb/rpc_pb.js';
-import { keyBytesMax } from '../wire/bolt/format.js';
 
 /** Limits the total size of a user's or role's grants, because every grant rewrites its entire record. */
 export const grantedBytesMax = 16 << 20;

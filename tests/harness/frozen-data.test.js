@@ -10,7 +10,7 @@ import { valuesFolderOf } from '../../dist/disk/data-dir/layout.js';
 import { readFrozen, unpackFiles } from '../../dist/disk/fixtures/frozen-data.js';
 import { ReadOnlyDisk } from '../../dist/disk/offline/read-only-disk.js';
 import { checkCatalog } from '../../dist/disk/values/stopped-catalog.js';
-import { openWal } from '../../dist/wire/wal/open.js';
+import { openWal } from '../../dist/formats/wal/open.js';
 import { restoreFlagsOf } from './backup-places.js';
 import { kindsOf, memberOn, recordedState } from './frozen-data.js';
 import { serves } from './kill-points.js';

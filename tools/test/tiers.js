@@ -19,20 +19,20 @@ export const slowFiles = testFiles(`
   member/proposals/proposal-forwarding member/snapshot/snapshots mvcc/long-history mvcc/range-selection
   net/accepted-socket net/peers/snapshots net/tls/client-certificates net/tls/tls proxy/grpc/grpc-proxy
   proxy/http/http-proxy raft/conf-change rpc/clients/quota-gate rpc/turns server/compaction v2/store
-  wire/grpc/late-frames wire/wal/segment-reader`);
+  wire/grpc/late-frames formats/wal/segment-reader`);
 
 /** `npm test` gives these files a tenth of their seeds. Their tests must not count on what all seeds cover together. */
 export const filesWithManySeeds = testFiles(`
   auth/key-ranges cli/ctl/data/relocation http/ui-api/key-search http/ui-api/pattern http/v2/faults
   lease/deadlines lease/store member/snapshot/dump member/state/auto-compaction mvcc/index/paged-key-index mvcc/store
-  mvcc/watch/hub mvcc/watch/ranges raft/inflights raft/unstable wire/bolt/bolt wire/grpc/parts wire/grpc/windows
+  mvcc/watch/hub mvcc/watch/ranges raft/inflights raft/unstable formats/bolt/bolt wire/grpc/parts wire/grpc/windows
   wire/messages/requests wire/peer/streams wire/raftpb/codec`);
 
 /** The folders of the core. Those in one row run much of the same code. */
 export const coreFolders = [
   ['member', 'server'],
   ['rpc', 'http', 'apply', 'auth', 'cluster', 'lease', 'quotas', 'v2'],
-  ['mvcc', 'raft', 'wire', 'base', 'diagnosis', 'kubernetes'],
+  ['mvcc', 'raft', 'wire', 'formats', 'base', 'diagnosis', 'kubernetes'],
 ];
 
 /** @type {(source: string) => string} Returns an empty string for a file that is not in a folder of `src/`. */

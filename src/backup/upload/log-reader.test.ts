@@ -7,10 +7,10 @@ import { after, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
+import { WalEncoder } from '../../formats/wal/encoder.js';
+import { segmentName } from '../../formats/wal/format.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { entryType } from '../../wire/raftpb/types.js';
-import { WalEncoder } from '../../wire/wal/encoder.js';
-import { segmentName } from '../../wire/wal/format.js';
 import { LogReader } from './log-reader.js';
 
 const root = mkdtempSync(join(tmpdir(), 'quorate-log-reader-'));

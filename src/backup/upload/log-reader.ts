@@ -10,11 +10,12 @@
  * etcd's `--force-new-cluster` replaces entries within their term. The second rule still holds, because backups start
  * only after the member has published itself, which it does in a later term.
  */
+
+import { recordType } from '../../formats/wal/format.js';
+import { decodeSnapshotRecord } from '../../formats/wal/records.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
-import { recordType } from '../../wire/wal/format.js';
-import { decodeSnapshotRecord } from '../../wire/wal/records.js';
 import type { Anchor } from '../format/names.js';
 import { LogGap, SegmentRecords } from './segment-records.js';
 

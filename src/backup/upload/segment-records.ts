@@ -9,9 +9,9 @@ import { closeSync, fstatSync, openSync, readdirSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { checksum } from '../../disk/checksum.js';
 import { codeOf } from '../../disk/platform.js';
-import { parseSegmentName, type SegmentName } from '../../wire/wal/format.js';
-import { SegmentChunks } from '../../wire/wal/segment-chunks.js';
-import { SegmentReader } from '../../wire/wal/segment-reader.js';
+import { parseSegmentName, type SegmentName } from '../../formats/wal/format.js';
+import { SegmentChunks } from '../../formats/wal/segment-chunks.js';
+import { SegmentReader } from '../../formats/wal/segment-reader.js';
 import { BackupError } from '../errors.js';
 
 /** The required entries are missing from the log. */

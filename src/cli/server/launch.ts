@@ -14,6 +14,7 @@ import { acquireDataDir, missingDataError, removeEmptyMemberDir } from '../../di
 import { DirectoryLost } from '../../disk/data-dir/directory-guard.js';
 import { DiskFull } from '../../disk/space/disk-reserve.js';
 import { diskFailedExitCode } from '../../disk/wal/wal.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import { DiscoveryFailed } from '../../host/bootstrap/discovery/joining.js';
 import { ListenerError } from '../../host/listener-error.js';
 import type { LineLogger } from '../../host/logging/logger.js';
@@ -23,7 +24,6 @@ import { type Failure, printFailure, printOnTerminal, reportFailure } from '../.
 import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
 import { stopOnSignals } from '../../host/process/signals.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
 import { killIfExitBlocks } from './blocked-exit.js';
 import type { Origins } from './config-file/config-text.js';
 import type { Config } from './options.js';

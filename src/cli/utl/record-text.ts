@@ -11,6 +11,8 @@ import { idToHex } from '../../base/ids.js';
 import { withoutPassword } from '../../base/text/redact.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import { decodeContext } from '../../cluster/member.js';
+import { recordType } from '../../formats/wal/format.js';
+import { decodeMetadata, decodeSnapshotRecord } from '../../formats/wal/records.js';
 import { entryRef } from '../../member/applying/entry-ref.js';
 import { isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
@@ -18,8 +20,6 @@ import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
 import { type ConfChange, confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
-import { recordType } from '../../wire/wal/format.js';
-import { decodeMetadata, decodeSnapshotRecord } from '../../wire/wal/records.js';
 
 const unreadable = 'a record that cannot be read';
 

@@ -2,9 +2,9 @@
 import { errorText } from '../../base/error-text.js';
 import { logFolderOf } from '../../disk/data-dir/layout.js';
 import { readLogRecords } from '../../disk/offline/log-records.js';
+import { recordType } from '../../formats/wal/format.js';
+import type { SegmentEnd, SegmentReader } from '../../formats/wal/segment-reader.js';
 import { decodeEntry } from '../../wire/raftpb/codec.js';
-import { recordType } from '../../wire/wal/format.js';
-import type { SegmentEnd, SegmentReader } from '../../wire/wal/segment-reader.js';
 import type { Command, Output } from '../command-tree.js';
 import { uint } from '../flags.js';
 import { exitCode, fail } from './failure.js';

@@ -18,7 +18,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import { NodeDisk } from '../os/node-disk.js';
 import { tryLock } from '../platform.js';
 import { acquireDataDir } from './data-dir.js';

@@ -6,7 +6,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { segmentName } from '../../wire/wal/format.js';
+import { segmentName } from '../../formats/wal/format.js';
 import { filesIn } from '../fixtures/power-failures.js';
 import { type Io, withFileNow, writeFileNow } from '../io.js';
 import { DirectoryGuard, DirectoryLost } from './directory-guard.js';

@@ -1,11 +1,11 @@
 /** Connects the repair logic to the local disk: locates the files, and recognizes errors that indicate damage. */
 import { join, resolve } from 'node:path';
 import type { Logger } from '../../base/logger.js';
+import { segmentBytes } from '../../formats/wal/format.js';
 import { RepairDirectory, rejectIncomplete } from '../../member/damage/directory.js';
 import { identityFileIn, removeIdentity } from '../../member/damage/identity-file.js';
 import type { Damage } from '../../member/damage/status.js';
 import { isUnreadable } from '../../member/repair/examination.js';
-import { segmentBytes } from '../../wire/wal/format.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import type { Io } from '../io.js';

@@ -11,7 +11,7 @@
  */
 import { createHash } from 'node:crypto';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
-import type { DatabaseSource } from '../../wire/database-source.js';
+import type { DatabaseSource } from '../../formats/database-source.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import { bootId } from '../platform.js';

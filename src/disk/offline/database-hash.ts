@@ -3,6 +3,8 @@
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
 import { Budget, finish, type Work } from '../../base/tasks/work.js';
+import { BoltFile } from '../../formats/bolt/bolt-file.js';
+import type { DatabaseSource } from '../../formats/database-source.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { buckets } from '../../mvcc/buckets.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
@@ -12,8 +14,6 @@ import { MemoryValues } from '../../mvcc/memory-values.js';
 import { Store } from '../../mvcc/store.js';
 import { hashKv } from '../../mvcc/store-hashes.js';
 import type { ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
-import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import type { DatabaseSource } from '../../wire/database-source.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { checksum } from '../checksum.js';
 import { DatabaseFile } from '../snapshot/database-file.js';

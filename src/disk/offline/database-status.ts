@@ -1,13 +1,13 @@
 /** Computes what `snapshot status` prints. It reads and checks every page and entry of the file. */
 import { equalBytes, text } from '../../base/bytes.js';
+import { BoltFile } from '../../formats/bolt/bolt-file.js';
+import type { BoltPage } from '../../formats/bolt/bolt-page.js';
+import { BoltError } from '../../formats/bolt/format.js';
 import { DatabaseImport } from '../../member/snapshot/database-import.js';
 import { buckets, storageVersionKey } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { KeyState } from '../../mvcc/key-index.js';
 import { RevisionKeyParser } from '../../mvcc/revision-bytes.js';
-import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import type { BoltPage } from '../../wire/bolt/bolt-page.js';
-import { BoltError } from '../../wire/bolt/format.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { checksum } from '../checksum.js';

@@ -1,7 +1,7 @@
 /** Reads all records of a stopped member's log in order, and reports how each segment ends. */
 import { join } from 'node:path';
-import { listSegments } from '../../wire/wal/directory.js';
-import { type SegmentEnd, SegmentReader } from '../../wire/wal/segment-reader.js';
+import { listSegments } from '../../formats/wal/directory.js';
+import { type SegmentEnd, SegmentReader } from '../../formats/wal/segment-reader.js';
 import { checksum } from '../checksum.js';
 import { ReadOnlyDisk } from './read-only-disk.js';
 

@@ -2,7 +2,7 @@
  * A read-only disk for tools that inspect a stopped member. A log opens as it does at startup, but a torn tail is only
  * reported, not truncated.
  */
-import type { DiskFile, Done } from '../../wire/wal/disk.js';
+import type { DiskFile, Done } from '../../formats/wal/disk.js';
 import { NodeDisk } from '../os/node-disk.js';
 
 export class ReadOnlyDisk extends NodeDisk {

@@ -3,9 +3,9 @@
  * the new one is complete and durable.
  */
 import { type Bytes, compareBytes, text, utf8 } from '../../base/bytes.js';
+import { BoltFile } from '../../formats/bolt/bolt-file.js';
+import { BoltPlan, BoltWriter } from '../../formats/bolt/bolt-writer.js';
 import { buckets } from '../../mvcc/buckets.js';
-import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import { BoltPlan, BoltWriter } from '../../wire/bolt/bolt-writer.js';
 import { AtomicFile } from '../os/atomic-file.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import type { Progress } from './verify/findings.js';

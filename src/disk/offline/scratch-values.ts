@@ -7,9 +7,9 @@
 
 import { copyFileSync, existsSync, mkdirSync, statSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import { snapDbName } from '../../formats/wal/snap-file.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
-import { snapDbName } from '../../wire/wal/snap-file.js';
 import { recordFormat } from '../data-dir/data-format.js';
 import { isGoDataDir } from '../data-dir/go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../data-dir/layout.js';

@@ -1,9 +1,9 @@
 /** Opens a stopped member's log as at startup, but read-only. */
 import { silentLogger } from '../../base/logger.js';
+import { type OpenedWal, openWalAt } from '../../formats/wal/open.js';
+import type { PayloadLimits, StartPosition } from '../../formats/wal/replay.js';
+import { SnapDirectory } from '../../formats/wal/snap-directory.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
-import { type OpenedWal, openWalAt } from '../../wire/wal/open.js';
-import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
-import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import { checksum } from '../checksum.js';
 import { nodeIo } from '../node-io.js';
 import { ReadOnlyDisk } from './read-only-disk.js';

@@ -1,7 +1,7 @@
 /** Implements `Disk` on top of `Io`, for the log and the core's other files. Every write is durable. */
 import { noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { type Disk, DiskFailure, type DiskFile, type Done } from '../../wire/wal/disk.js';
+import { type Disk, DiskFailure, type DiskFile, type Done } from '../../formats/wal/disk.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import { codeOf } from '../platform.js';

@@ -4,10 +4,10 @@
  */
 
 import { join } from 'node:path';
-import { SegmentChunks } from '../../wire/wal/segment-chunks.js';
-import { lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
-import { decodeSnapFile } from '../../wire/wal/snap-file.js';
-import type { WalWriter } from '../../wire/wal/writer.js';
+import { SegmentChunks } from '../../formats/wal/segment-chunks.js';
+import { lastWritten, SegmentReader } from '../../formats/wal/segment-reader.js';
+import { decodeSnapFile } from '../../formats/wal/snap-file.js';
+import type { WalWriter } from '../../formats/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { readFileSize } from '../io.js';
 import { nodeIo } from '../node-io.js';

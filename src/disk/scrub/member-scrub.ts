@@ -2,7 +2,7 @@
 
 import type { Logger } from '../../base/logger.js';
 import type { DiskCounters } from '../../base/metrics/counters.js';
-import { damageAdvice } from '../../wire/wal/open.js';
+import { damageAdvice } from '../../formats/wal/open.js';
 import type { LogTrimmer } from '../space/log-trimmer.js';
 import type { StoredValues } from '../values/stored-values.js';
 import { catalogChecks } from './catalog-check.js';

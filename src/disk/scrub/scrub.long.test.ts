@@ -11,7 +11,7 @@ import type { ClusterId, MemberId } from '../../base/ids.js';
 import { silentLogger as log } from '../../base/logger.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
 import { Random } from '../../base/random.js';
-import { metadataBytes } from '../../wire/wal/records.js';
+import { metadataBytes } from '../../formats/wal/records.js';
 import { committed, openStoredValues } from '../values/stored-values.js';
 import { MemberLog } from '../wal/member-log.js';
 import type { FileCheck } from './file-check.js';

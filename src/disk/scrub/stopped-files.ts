@@ -2,10 +2,10 @@
 import { dirname } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import { blocksFolderIn, type MemberFiles } from '../../member/damage/replacement.js';
 import type { Damage } from '../../member/damage/status.js';
 import type { OfflineFiles } from '../../member/repair/examination.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
 import { valuesFolderOf } from '../data-dir/layout.js';
 import { fileBytesOf, type Io } from '../io.js';
 import { ReadOnlyDisk } from '../offline/read-only-disk.js';

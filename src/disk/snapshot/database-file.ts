@@ -1,7 +1,7 @@
 /** Reads a bbolt or LMDB file from the disk. Sequential reads are buffered ahead. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { BoltError } from '../../wire/bolt/format.js';
-import type { DatabaseSource } from '../../wire/database-source.js';
+import { BoltError } from '../../formats/bolt/format.js';
+import type { DatabaseSource } from '../../formats/database-source.js';
 import type { OpenFile } from '../io.js';
 import { nodeIo } from '../node-io.js';
 

@@ -9,11 +9,11 @@ import { type Bytes, concatBytes, utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
 import { Random } from '../../base/random.js';
+import { snapDbName } from '../../formats/wal/snap-file.js';
 import { beginDump } from '../../member/snapshot/dump.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
-import { snapDbName } from '../../wire/wal/snap-file.js';
 import { nodeIo } from '../node-io.js';
 import { ReceivedDatabase } from './received-database.js';
 

@@ -4,8 +4,8 @@
  */
 
 import { join } from 'node:path';
+import type { BoltEntry } from '../../formats/bolt/bolt-file.js';
 import { revisionBytes, writeRevision } from '../../mvcc/revision-bytes.js';
-import type { BoltEntry } from '../../wire/bolt/bolt-file.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, withFile } from '../io.js';
 import { makeFolders } from '../os/make-folders.js';

@@ -2,7 +2,7 @@
 
 import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { sha256 } from '../../base/hashes/digest.js';
-import { rejectGzip } from '../../wire/bolt/bolt-file.js';
+import { rejectGzip } from '../../formats/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
 
 const digestBytes = 32;

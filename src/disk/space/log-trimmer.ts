@@ -7,8 +7,8 @@
  * read the log too, so the removal waits a moment for them.
  */
 import type { Logger } from '../../base/logger.js';
-import { segmentBytes } from '../../wire/wal/format.js';
-import type { WalWriter } from '../../wire/wal/writer.js';
+import { segmentBytes } from '../../formats/wal/format.js';
+import type { WalWriter } from '../../formats/wal/writer.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';
 

@@ -5,8 +5,8 @@
  * durable before it began.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { DiskFailure, type DiskFile, type Done } from '../../wire/wal/disk.js';
-import { segmentBytes } from '../../wire/wal/format.js';
+import { DiskFailure, type DiskFile, type Done } from '../../formats/wal/disk.js';
+import { segmentBytes } from '../../formats/wal/format.js';
 import { type DiskOptions, NodeDisk } from '../os/node-disk.js';
 import type { Volume } from './volume.js';
 

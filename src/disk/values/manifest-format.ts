@@ -11,7 +11,7 @@
  * complete commits are valid, and the rest is a torn write.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import type { DatabaseSource } from '../../wire/database-source.js';
+import type { DatabaseSource } from '../../formats/database-source.js';
 import { byteView } from '../../wire/lz.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';

@@ -5,10 +5,10 @@
  * start repeats it. The received database is kept until then.
  */
 import { join } from 'node:path';
+import { BoltError } from '../../formats/bolt/format.js';
+import type { DataDirectory } from '../../formats/wal/data-directory.js';
+import { snapDbName } from '../../formats/wal/snap-file.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
-import { BoltError } from '../../wire/bolt/format.js';
-import type { DataDirectory } from '../../wire/wal/data-directory.js';
-import { snapDbName } from '../../wire/wal/snap-file.js';
 import { DamagedFile } from '../damage.js';
 import { restoreValues } from '../snapshot/restore-values.js';
 import { recoverReplacement } from './replacement.js';

@@ -6,13 +6,13 @@
 import { join } from 'node:path';
 import { errorText } from '../../base/error-text.js';
 import type { DiskCounters } from '../../base/metrics/counters.js';
+import type { WalBatch } from '../../formats/wal/batch.js';
+import type { LogFiles } from '../../formats/wal/entry-reader.js';
+import { damageAdvice, type OpenedWal, type WalOpenError } from '../../formats/wal/open.js';
+import { decodeMetadata, type WalMetadata } from '../../formats/wal/records.js';
+import type { WalWriter } from '../../formats/wal/writer.js';
 import { emptyLog, type RecoveredLog } from '../../member/log/recovered-log.js';
 import type { HardState } from '../../wire/raftpb/types.js';
-import type { WalBatch } from '../../wire/wal/batch.js';
-import type { LogFiles } from '../../wire/wal/entry-reader.js';
-import { damageAdvice, type OpenedWal, type WalOpenError } from '../../wire/wal/open.js';
-import { decodeMetadata, type WalMetadata } from '../../wire/wal/records.js';
-import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import type { Io } from '../io.js';

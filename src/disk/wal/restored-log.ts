@@ -7,13 +7,13 @@
  */
 import { join } from 'node:path';
 import { clusterIdOf } from '../../cluster/ids.js';
+import { listSegments, type Segment } from '../../formats/wal/directory.js';
+import { recordType, segmentName } from '../../formats/wal/format.js';
+import { decodeMetadata, decodeSnapshotRecord, type SnapshotPosition } from '../../formats/wal/records.js';
+import { SegmentReader } from '../../formats/wal/segment-reader.js';
+import { SegmentWindow } from '../../formats/wal/segment-window.js';
 import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
 import { entryType } from '../../wire/raftpb/types.js';
-import { listSegments, type Segment } from '../../wire/wal/directory.js';
-import { recordType, segmentName } from '../../wire/wal/format.js';
-import { decodeMetadata, decodeSnapshotRecord, type SnapshotPosition } from '../../wire/wal/records.js';
-import { SegmentReader } from '../../wire/wal/segment-reader.js';
-import { SegmentWindow } from '../../wire/wal/segment-window.js';
 import { checksum } from '../checksum.js';
 import type { RestoredSegment } from '../offline/copied-restore-plan.js';
 import { ReadOnlyDisk } from '../offline/read-only-disk.js';

@@ -4,8 +4,8 @@
  */
 
 import { Unservable } from '../../base/storage/unservable.js';
+import { withoutPayloads } from '../../formats/wal/replay.js';
 import { isFromBackup } from '../../member/log/recovered-log.js';
-import { withoutPayloads } from '../../wire/wal/replay.js';
 import { hasGoDatabase, isGoDataDir } from '../data-dir/go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { etcdAppliedIndexOf } from '../offline/conversion.js';

@@ -6,11 +6,11 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Logger } from '../../base/logger.js';
-import type { DiskFailure } from '../../wire/wal/disk.js';
-import { segmentBytes as fullSegmentBytes } from '../../wire/wal/format.js';
-import { createWal, type OpenedWal, openWalAt, type WalOpenError, walExists } from '../../wire/wal/open.js';
-import type { PayloadLimits, StartPosition } from '../../wire/wal/replay.js';
-import { WalWriter } from '../../wire/wal/writer.js';
+import type { DiskFailure } from '../../formats/wal/disk.js';
+import { segmentBytes as fullSegmentBytes } from '../../formats/wal/format.js';
+import { createWal, type OpenedWal, openWalAt, type WalOpenError, walExists } from '../../formats/wal/open.js';
+import type { PayloadLimits, StartPosition } from '../../formats/wal/replay.js';
+import { WalWriter } from '../../formats/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { every, type Io } from '../io.js';
 import { nodeIo } from '../node-io.js';

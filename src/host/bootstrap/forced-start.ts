@@ -16,6 +16,7 @@ import { Unservable } from '../../base/storage/unservable.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { DatabaseReceiver, Storage } from '../../disk/storage.js';
+import type { WalBatch } from '../../formats/wal/batch.js';
 import { type ForcedCluster, forceSingleMember } from '../../member/log/force-new.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
@@ -23,7 +24,6 @@ import { loadMembers } from '../../member/records/recorded-members.js';
 import { Replay, type ReplayOptions } from '../../member/replay.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { bumpStep } from '../../mvcc/revision-bump.js';
-import type { WalBatch } from '../../wire/wal/batch.js';
 
 export type ForcedStorage = Pick<
   Storage,

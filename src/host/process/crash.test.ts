@@ -10,7 +10,7 @@ function run(fault: string) {
     import { exitOnUncaughtError } from ${url('./crash.js')};
     import { openLogger } from ${url('../logging/open-logger.js')};
     import { check } from ${url('../../base/check.js')};
-    import { DiskFailure } from ${url('../../wire/wal/disk.js')};
+    import { DiskFailure } from ${url('../../formats/wal/disk.js')};
     exitOnUncaughtError(openLogger({ level: 'info', format: 'json', outputs: ['stderr'] }));
     setInterval(() => {}, 1000);
     ${fault};`;

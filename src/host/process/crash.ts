@@ -6,7 +6,7 @@
  */
 import { isBug } from '../../base/check.js';
 import { diskFailedExitCode } from '../../disk/wal/wal.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import type { LineLogger } from '../logging/logger.js';
 import { reportFailure } from './failure.js';
 

@@ -5,10 +5,10 @@ import { Unservable } from '../../base/storage/unservable.js';
 import { shellCommand } from '../../base/text/shell-word.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { DiskFull } from '../../disk/space/disk-reserve.js';
+import { damageAdvice } from '../../formats/wal/open.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
 import type { StopReason } from '../../member/lifecycle/lifecycle.js';
 import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
-import { damageAdvice } from '../../wire/wal/open.js';
 
 /**
  * Returns advice for a damaged member. `autoRepair` is the value of `--auto-repair`. `--force-new-cluster` also

@@ -8,10 +8,10 @@ import { after, test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { checksum } from '../../disk/checksum.js';
 import { NodeDisk } from '../../disk/os/node-disk.js';
+import { WalEncoder } from '../../formats/wal/encoder.js';
+import { openWal } from '../../formats/wal/open.js';
 import { RecordingLogger } from '../../server/fixtures/recording-logger.js';
 import { Writer } from '../../wire/proto/writer.js';
-import { WalEncoder } from '../../wire/wal/encoder.js';
-import { openWal } from '../../wire/wal/open.js';
 import { startMember } from '../embed.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-disk-holes-'));

@@ -2,7 +2,7 @@
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { type JsonOut, jsonText, parseJson } from '../../base/text/json.js';
-import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
+import { type Disk, DiskFailure } from '../../formats/wal/disk.js';
 
 const crcLength = 8;
 const newline = 0x0a;

@@ -4,7 +4,7 @@
  */
 
 import { fieldOf } from '../../base/text/json.js';
-import type { Disk } from '../../wire/wal/disk.js';
+import type { Disk } from '../../formats/wal/disk.js';
 import { decodeLine, encodeLine, readSmallFile } from './checksummed-line.js';
 import { type Conflict, parseHistoryMark } from './history.js';
 import { countField, type Damage, parseDamage, stringField } from './status.js';

@@ -11,14 +11,15 @@
  * reads only the segments after the last gap. So one rename replaces the log, and the old segments are moved
  * afterwards.
  */
+
+import { listSegments, temporaryNames } from '../../formats/wal/directory.js';
+import { type Disk, DiskFailure } from '../../formats/wal/disk.js';
+import { WalEncoder } from '../../formats/wal/encoder.js';
+import { type Checksum, parentOf, segmentBytes, segmentName } from '../../formats/wal/format.js';
+import { metadataBytes, type WalMetadata } from '../../formats/wal/records.js';
+import { encodeSnapFile, snapDbName, snapName } from '../../formats/wal/snap-file.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';
-import { listSegments, temporaryNames } from '../../wire/wal/directory.js';
-import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
-import { WalEncoder } from '../../wire/wal/encoder.js';
-import { type Checksum, parentOf, segmentBytes, segmentName } from '../../wire/wal/format.js';
-import { metadataBytes, type WalMetadata } from '../../wire/wal/records.js';
-import { encodeSnapFile, snapDbName, snapName } from '../../wire/wal/snap-file.js';
 import { writeFileNow } from './marker.js';
 
 /** Where a member's files are. */

@@ -2,6 +2,7 @@
 import { check } from '../../base/check.js';
 import type { MemberId } from '../../base/ids.js';
 import { decodeContext } from '../../cluster/member.js';
+import type { DroppedRequest } from '../../formats/wal/replay.js';
 import { appliedKey, buckets, confStateKey, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { isV2 } from '../../raft/conf-change.js';
@@ -15,7 +16,6 @@ import {
   entryType,
   type HardState,
 } from '../../wire/raftpb/types.js';
-import type { DroppedRequest } from '../../wire/wal/replay.js';
 import { decodeConfState } from '../records/conf-state-record.js';
 
 export interface RecoveredLog {

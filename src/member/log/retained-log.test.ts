@@ -4,9 +4,9 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { silentLogger } from '../../base/logger.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import { emptyConfState, MemoryStorage } from '../../raft/memory-storage.js';
 import { ScriptedCluster } from '../../sim/runs/scripted-cluster.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
 import { RetainedLog } from './retained-log.js';
 
 for (const isReadable of [true, false])

@@ -11,12 +11,12 @@
 
 import type { Logger } from '../../base/logger.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
+import { EntryReader, type LogFiles } from '../../formats/wal/entry-reader.js';
 import { countWithin } from '../../raft/entry-size.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { noEntries } from '../../raft/message.js';
 import type { Storage, Unreadable } from '../../raft/storage.js';
 import type { Entry } from '../../wire/raftpb/types.js';
-import { EntryReader, type LogFiles } from '../../wire/wal/entry-reader.js';
 
 /** Limits the read cursors, one per lagging follower. The least recently used is evicted. */
 const cursorsMax = 8;

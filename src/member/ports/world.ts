@@ -4,12 +4,12 @@
  */
 
 import type { MemberId } from '../../base/ids.js';
+import type { BoltEntry } from '../../formats/bolt/bolt-file.js';
+import type { WalBatch } from '../../formats/wal/batch.js';
+import type { LogFiles } from '../../formats/wal/entry-reader.js';
 import type { SavedIndex } from '../../mvcc/index/saved-index.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { BoltEntry } from '../../wire/bolt/bolt-file.js';
 import type { Message, Snapshot } from '../../wire/raftpb/types.js';
-import type { WalBatch } from '../../wire/wal/batch.js';
-import type { LogFiles } from '../../wire/wal/entry-reader.js';
 import type { DatabaseDump } from './database-dump.js';
 import type { Peers } from './peers.js';
 

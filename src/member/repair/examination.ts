@@ -2,10 +2,10 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
-import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
-import { damageAdvice, type OpenedWal, type OpenOptions, openWalAt } from '../../wire/wal/open.js';
-import type { PayloadLimits } from '../../wire/wal/replay.js';
-import { SnapDirectory } from '../../wire/wal/snap-directory.js';
+import { type Disk, DiskFailure } from '../../formats/wal/disk.js';
+import { damageAdvice, type OpenedWal, type OpenOptions, openWalAt } from '../../formats/wal/open.js';
+import type { PayloadLimits } from '../../formats/wal/replay.js';
+import { SnapDirectory } from '../../formats/wal/snap-directory.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { type HistoryMark, lastRequestOf, valueSumOf } from '../damage/history.js';
 import { type MemberFiles, snapFolderIn } from '../damage/replacement.js';

@@ -9,10 +9,10 @@
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { DroppedRequest } from '../../formats/wal/replay.js';
 import type { Store } from '../../mvcc/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import type { DroppedRequest } from '../../wire/wal/replay.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { findContradiction, type HistoryMark, historyMarkOf, type LocalHistory } from '../damage/history.js';
 import type { ErrorBoundary } from '../lifecycle/error-boundary.js';

@@ -6,9 +6,9 @@
 import { utf8 } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { type Logger, silentLogger } from '../../base/logger.js';
+import type { OpenedWal } from '../../formats/wal/open.js';
+import { SnapDirectory } from '../../formats/wal/snap-directory.js';
 import { type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
-import type { OpenedWal } from '../../wire/wal/open.js';
-import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { RepairDirectory, Replacement } from '../damage/directory.js';
 import { type NewLog, snapFolderIn } from '../damage/replacement.js';
 import { type Damage, noSpaceFailure } from '../damage/status.js';

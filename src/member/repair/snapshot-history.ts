@@ -5,10 +5,10 @@
  * Once histories diverge, all later revisions differ, so it is enough to compare the newest row that both must have.
  */
 import { equalBytes, utf8 } from '../../base/bytes.js';
+import type { BoltFile } from '../../formats/bolt/bolt-file.js';
 import { buckets, scheduledCompactionKey } from '../../mvcc/buckets.js';
 import { decodeRevision, encodeRevision, RevisionKeyParser } from '../../mvcc/revision-bytes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { SnapshotSample } from '../ports/world.js';
 
 export interface LocalRevisions {

@@ -5,7 +5,7 @@ import { fieldOf, type JsonOut, jsonText } from '../../base/text/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { isHealthy } from '../../diagnosis/membership.js';
 import { parseRepair } from '../../diagnosis/repair.js';
-import type { WalMetadata } from '../../wire/wal/records.js';
+import type { WalMetadata } from '../../formats/wal/records.js';
 import { type HistoryMark, type HistoryMatch, historyMatches } from '../damage/history.js';
 import type { StoredIdentity } from '../damage/identity-file.js';
 import { countField, type RepairStatus, repairOf } from '../damage/status.js';

@@ -7,12 +7,12 @@
  * `BoltError`.
  */
 import { type Bytes, text } from '../../base/bytes.js';
+import type { BoltCursor, BoltFile } from '../../formats/bolt/bolt-file.js';
+import type { BoltPage } from '../../formats/bolt/bolt-page.js';
+import { BoltError } from '../../formats/bolt/format.js';
 import { buckets, etcdBuckets } from '../../mvcc/buckets.js';
 import { RevisionKeyParser } from '../../mvcc/revision-bytes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import type { BoltCursor, BoltFile } from '../../wire/bolt/bolt-file.js';
-import type { BoltPage } from '../../wire/bolt/bolt-page.js';
-import { BoltError } from '../../wire/bolt/format.js';
 import { storeKey } from './long-names.js';
 
 /** The overhead of an entry. Records cost more, because each is kept as an object until it is committed. */

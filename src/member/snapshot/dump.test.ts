@@ -7,14 +7,14 @@ import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.j
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
+import { BoltFile } from '../../formats/bolt/bolt-file.js';
+import { BoltError, keyBytesMax } from '../../formats/bolt/format.js';
 import { encodeLease, leaseKey } from '../../lease/record.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';
 import { Store } from '../../mvcc/store.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
-import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import { BoltError, keyBytesMax } from '../../wire/bolt/format.js';
 import { DatabaseImport } from './database-import.js';
 import { beginDump } from './dump.js';
 

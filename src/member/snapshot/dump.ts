@@ -13,6 +13,7 @@
 import { type Bytes, compareBytes, noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { Budget, type Work } from '../../base/tasks/work.js';
+import { type BoltLayout, BoltPlan, BoltWriter, defaultPageBytes } from '../../formats/bolt/bolt-writer.js';
 import {
   appliedKey,
   authRevisionKey,
@@ -28,7 +29,6 @@ import {
 import { revisionBytes, writeRevision } from '../../mvcc/revision-bytes.js';
 import { scanRecords, scanValues } from '../../mvcc/sliced-scans.js';
 import type { ValueStore, ValuesView } from '../../mvcc/value-store.js';
-import { type BoltLayout, BoltPlan, BoltWriter, defaultPageBytes } from '../../wire/bolt/bolt-writer.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 import type { AppliedPosition } from '../log/recovered-log.js';
 import type { DatabaseDump } from '../ports/database-dump.js';

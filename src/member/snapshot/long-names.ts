@@ -10,9 +10,9 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
 import { sha256 } from '../../base/hashes/digest.js';
+import { keyBytesMax } from '../../formats/bolt/format.js';
 import { RoleSchema, UserSchema } from '../../gen/authpb/auth_pb.js';
 import { buckets } from '../../mvcc/buckets.js';
-import { keyBytesMax } from '../../wire/bolt/format.js';
 
 const separator = 0xff;
 const digestBytes = 32;

@@ -12,7 +12,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
-import type { Checksum } from '../../wire/wal/format.js';
+import type { Checksum } from '../../formats/wal/format.js';
 import { readCompactions } from '../compaction.js';
 import type { Store } from '../store.js';
 import type { ValueStore } from '../value-store.js';

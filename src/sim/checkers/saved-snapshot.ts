@@ -2,12 +2,12 @@
 import { fromBinary } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of, utf8 } from '../../base/bytes.js';
 import { sha256 } from '../../base/hashes/digest.js';
+import { BoltFile } from '../../formats/bolt/bolt-file.js';
 import { SnapshotResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { revisionBytes } from '../../mvcc/revision-bytes.js';
 import { keyText } from '../../server/fixtures/key-text.js';
-import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import { assert, assertEq } from './checker.js';
 import { factLine, kvLine, type Model } from './model.js';
 

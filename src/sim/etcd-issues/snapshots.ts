@@ -1,7 +1,7 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
 
+import { snapDbName } from '../../formats/wal/snap-file.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { snapDbName } from '../../wire/wal/snap-file.js';
 import { assert } from '../checkers/checker.js';
 import type { SnapshotTransfer } from '../network/snapshots.js';
 import type { EtcdIssue } from '../runs/scenario.js';

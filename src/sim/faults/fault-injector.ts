@@ -7,7 +7,7 @@
  */
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import type { CrashMode } from '../machine/disk.js';
 import type { Machine } from '../machine/machine.js';
 import type { SimCluster } from '../runs/cluster.js';

@@ -7,7 +7,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Random } from '../../base/random.js';
-import type { Disk, DiskFailure, DiskFile, Done } from '../../wire/wal/disk.js';
+import type { Disk, DiskFailure, DiskFile, Done } from '../../formats/wal/disk.js';
 import { type CrashMode, FileTree, SimDirectory, SimInode } from './inodes.js';
 
 export type { CrashMode };

@@ -7,8 +7,8 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
-import { sectorBytes } from '../../wire/wal/format.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
+import { sectorBytes } from '../../formats/wal/format.js';
 
 /**
  * What a crash does to data that was not durable: it loses all, keeps all, or keeps a random part, down to single

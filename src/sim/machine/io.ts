@@ -9,7 +9,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import type { Io, OpenFile, OpenMode, PathStats, RecodeWorker, VolumeStats } from '../../disk/io.js';
 import { type Piece, recode } from '../../disk/values/recode.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
 import { Violation } from '../checkers/checker.js';
 import { type CodecMeter, type CodecWork, chargePromises, unmetered, withMeter } from '../checkers/codec-work.js';
 import { type DiskCall, SimCrash, type SimDisk } from './disk.js';

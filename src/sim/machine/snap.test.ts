@@ -7,9 +7,9 @@ import { crc32c } from '../../base/hashes/crc32c.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { Random } from '../../base/random.js';
+import { SnapDirectory } from '../../formats/wal/snap-directory.js';
+import { decodeSnapFile, encodeSnapFile, snapName } from '../../formats/wal/snap-file.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
-import { SnapDirectory } from '../../wire/wal/snap-directory.js';
-import { decodeSnapFile, encodeSnapFile, snapName } from '../../wire/wal/snap-file.js';
 import { SimCrash, SimDisk } from './disk.js';
 
 const path = '/snap';

@@ -7,12 +7,12 @@ import { forSeeds } from '../../base/fixtures/seeds.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
+import type { WalBatch } from '../../formats/wal/batch.js';
+import { DiskFailure } from '../../formats/wal/disk.js';
+import { createWal, type OpenedWal, openWal, walExists } from '../../formats/wal/open.js';
+import { metadataBytes } from '../../formats/wal/records.js';
+import { WalWriter } from '../../formats/wal/writer.js';
 import type { ConfState, Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';
-import type { WalBatch } from '../../wire/wal/batch.js';
-import { DiskFailure } from '../../wire/wal/disk.js';
-import { createWal, type OpenedWal, openWal, walExists } from '../../wire/wal/open.js';
-import { metadataBytes } from '../../wire/wal/records.js';
-import { WalWriter } from '../../wire/wal/writer.js';
 import { SimCrash, SimDisk } from './disk.js';
 
 const directory = '/data/wal';

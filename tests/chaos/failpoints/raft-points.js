@@ -3,6 +3,7 @@
 import fs from 'node:fs';
 import { MemberValues } from '../../../dist/disk/values/member-values.js';
 import { MemberLog } from '../../../dist/disk/wal/member-log.js';
+import { WalWriter } from '../../../dist/formats/wal/writer.js';
 import { Applier } from '../../../dist/member/applying/applier.js';
 import { Inbox } from '../../../dist/member/local/inbox.js';
 import { LocalMember } from '../../../dist/member/local/local-member.js';
@@ -14,7 +15,6 @@ import { Restorer } from '../../../dist/member/snapshot/restorer.js';
 import { StateCommitter } from '../../../dist/member/state/state-committer.js';
 import { MemoryStorage } from '../../../dist/raft/memory-storage.js';
 import { entryType } from '../../../dist/wire/raftpb/types.js';
-import { WalWriter } from '../../../dist/wire/wal/writer.js';
 import { Failpoint } from './failpoint.js';
 import { around, surround } from './wrap.js';
 

@@ -7,8 +7,8 @@ import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '../../../dist/base/random.js';
-import { BoltFile } from '../../../dist/wire/bolt/bolt-file.js';
-import { BoltPlan, BoltWriter } from '../../../dist/wire/bolt/bolt-writer.js';
+import { BoltFile } from '../../../dist/formats/bolt/bolt-file.js';
+import { BoltPlan, BoltWriter } from '../../../dist/formats/bolt/bolt-writer.js';
 
 const hex = (bytes) => Buffer.from(bytes).toString('hex');
 

@@ -13,9 +13,9 @@ import { fileURLToPath } from 'node:url';
 import { Random } from '../../../dist/base/random.js';
 import { checksum } from '../../../dist/disk/checksum.js';
 import { NodeDisk } from '../../../dist/disk/os/node-disk.js';
-import { createWal, openWal } from '../../../dist/wire/wal/open.js';
-import { metadataBytes } from '../../../dist/wire/wal/records.js';
-import { WalWriter } from '../../../dist/wire/wal/writer.js';
+import { createWal, openWal } from '../../../dist/formats/wal/open.js';
+import { metadataBytes } from '../../../dist/formats/wal/records.js';
+import { WalWriter } from '../../../dist/formats/wal/writer.js';
 import { goProgram } from '../../harness/programs.js';
 import { processScope, tempDir } from '../../harness/scope.js';
 

@@ -21,15 +21,15 @@ import { readBoltRecord } from '../../../disk/offline/rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from '../../../disk/offline/stopped-log.js';
 import { AtomicFile } from '../../../disk/os/atomic-file.js';
 import { NodeDisk } from '../../../disk/os/node-disk.js';
+import { BoltPlan, BoltWriter } from '../../../formats/bolt/bolt-writer.js';
+import { makeDataDirectory } from '../../../formats/wal/data-directory.js';
+import { createWal, type OpenedWal } from '../../../formats/wal/open.js';
+import { metadataBytes } from '../../../formats/wal/records.js';
+import { SnapDirectory } from '../../../formats/wal/snap-directory.js';
+import { snapName } from '../../../formats/wal/snap-file.js';
+import { WalWriter } from '../../../formats/wal/writer.js';
 import { appliedKey, buckets, storageVersionKey } from '../../../mvcc/buckets.js';
-import { BoltPlan, BoltWriter } from '../../../wire/bolt/bolt-writer.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
-import { makeDataDirectory } from '../../../wire/wal/data-directory.js';
-import { createWal, type OpenedWal } from '../../../wire/wal/open.js';
-import { metadataBytes } from '../../../wire/wal/records.js';
-import { SnapDirectory } from '../../../wire/wal/snap-directory.js';
-import { snapName } from '../../../wire/wal/snap-file.js';
-import { WalWriter } from '../../../wire/wal/writer.js';
 import { type BackupLog, filterLog } from './filter-log.js';
 
 export interface BackupOptions {

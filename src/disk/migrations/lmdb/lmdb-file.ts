@@ -6,7 +6,7 @@
  * thrown as an `LmdbError` that names the page. LMDB has no checksums, so the caller must verify the entries' contents.
  */
 import { type Bytes, compareBytes, noBytes, text } from '../../../base/bytes.js';
-import type { DatabaseSource } from '../../../wire/database-source.js';
+import type { DatabaseSource } from '../../../formats/database-source.js';
 import {
   checkMetaPage,
   fileFlags,

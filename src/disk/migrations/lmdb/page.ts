@@ -1,6 +1,6 @@
 /** One page of an LMDB file. Each field is checked against the page, and the page against the file. */
 import type { Bytes } from '../../../base/bytes.js';
-import type { DatabaseSource } from '../../../wire/database-source.js';
+import type { DatabaseSource } from '../../../formats/database-source.js';
 import { LmdbError, type Meta, nodeFlag, nodeHeaderBytes, pageFlag, pageHeaderBytes } from './format.js';
 
 /** A file as of one transaction. */

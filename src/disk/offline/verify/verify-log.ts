@@ -5,19 +5,19 @@
 
 import { join } from 'node:path';
 import { idToHex } from '../../../base/ids.js';
-import { decodeEntry, decodeHardState } from '../../../wire/raftpb/codec.js';
-import type { Snapshot } from '../../../wire/raftpb/types.js';
-import { listSegments, type Segment } from '../../../wire/wal/directory.js';
+import { listSegments, type Segment } from '../../../formats/wal/directory.js';
 import {
   segmentBytes as defaultSegmentBytes,
   frameHeaderBytes,
   recordType,
   segmentName,
-} from '../../../wire/wal/format.js';
-import type { OpenedWal } from '../../../wire/wal/open.js';
-import { decodeMetadata, decodeSnapshotRecord } from '../../../wire/wal/records.js';
-import { withoutPayloads } from '../../../wire/wal/replay.js';
-import { lastWritten, SegmentReader } from '../../../wire/wal/segment-reader.js';
+} from '../../../formats/wal/format.js';
+import type { OpenedWal } from '../../../formats/wal/open.js';
+import { decodeMetadata, decodeSnapshotRecord } from '../../../formats/wal/records.js';
+import { withoutPayloads } from '../../../formats/wal/replay.js';
+import { lastWritten, SegmentReader } from '../../../formats/wal/segment-reader.js';
+import { decodeEntry, decodeHardState } from '../../../wire/raftpb/codec.js';
+import type { Snapshot } from '../../../wire/raftpb/types.js';
 import { checksum } from '../../checksum.js';
 import { ReadOnlyDisk } from '../read-only-disk.js';
 import { openStoppedLog } from '../stopped-log.js';

@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { errorText } from '../../../base/error-text.js';
+import { BoltFile } from '../../../formats/bolt/bolt-file.js';
+import { decodeSnapFile, parseSnapDbName, snapName } from '../../../formats/wal/snap-file.js';
 import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../../../member/snapshot/database-import.js';
-import { BoltFile } from '../../../wire/bolt/bolt-file.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
-import { decodeSnapFile, parseSnapDbName, snapName } from '../../../wire/wal/snap-file.js';
 import { checksum } from '../../checksum.js';
 import { nodeIo } from '../../node-io.js';
 import { DatabaseFile } from '../../snapshot/database-file.js';

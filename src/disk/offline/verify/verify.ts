@@ -1,7 +1,7 @@
 /** Verifies all files of a stopped Quorate or etcd member, read-only. `findings.ts` defines what counts as damage. */
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { snapDbName } from '../../../wire/wal/snap-file.js';
+import { snapDbName } from '../../../formats/wal/snap-file.js';
 import { databaseIn, isGoDataDir } from '../../data-dir/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../data-dir/layout.js';
 import { folderInUse } from '../../values/replacement.js';

@@ -7,6 +7,7 @@ import { concatBytes, text, uint64Bytes, utf8 } from '../../../../dist/base/byte
 import { crc32c } from '../../../../dist/base/hashes/crc32c.js';
 import { jsonText, parseJson } from '../../../../dist/base/text/json.js';
 import { parseRepair } from '../../../../dist/diagnosis/repair.js';
+import { sectorBytes } from '../../../../dist/formats/wal/format.js';
 import { repairPeerRoute } from '../../../../dist/http/repair.js';
 import { encodeLine } from '../../../../dist/member/damage/checksummed-line.js';
 import { decodeIdentity, encodeIdentity } from '../../../../dist/member/damage/identity-file.js';
@@ -15,7 +16,6 @@ import { repairOf } from '../../../../dist/member/damage/status.js';
 import { fetchLearnerIndex } from '../../../../dist/member/membership/learner-progress.js';
 import { decodeRevisions, encodeRevisions } from '../../../../dist/member/repair/revisions.js';
 import { reportJson, surveyPeer } from '../../../../dist/member/repair/survey.js';
-import { sectorBytes } from '../../../../dist/wire/wal/format.js';
 import { jsonTokens } from '../mutate.js';
 import { anyOf, plainJson, same } from '../oracles.js';
 

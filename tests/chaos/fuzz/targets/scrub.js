@@ -3,9 +3,9 @@
 import { ok } from 'node:assert/strict';
 import { checksum } from '../../../../dist/disk/checksum.js';
 import { segmentChecks } from '../../../../dist/disk/scrub/log-checks.js';
-import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
-import { metadataBytes } from '../../../../dist/wire/wal/records.js';
-import { SegmentReader } from '../../../../dist/wire/wal/segment-reader.js';
+import { WalEncoder } from '../../../../dist/formats/wal/encoder.js';
+import { metadataBytes } from '../../../../dist/formats/wal/records.js';
+import { SegmentReader } from '../../../../dist/formats/wal/segment-reader.js';
 import { some, written } from '../oracles.js';
 
 /** @type {any} */

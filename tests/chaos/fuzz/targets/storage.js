@@ -27,6 +27,15 @@ import { Block, BlockWriter, packBlock } from '../../../../dist/disk/values/bloc
 import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
 import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
 import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../dist/disk/values/manifest-format.js';
+import { BoltFile } from '../../../../dist/formats/bolt/bolt-file.js';
+import { BoltPlan, BoltWriter } from '../../../../dist/formats/bolt/bolt-writer.js';
+import { BoltError } from '../../../../dist/formats/bolt/format.js';
+import { WalEncoder } from '../../../../dist/formats/wal/encoder.js';
+import { frameBeginsIn } from '../../../../dist/formats/wal/frame-search.js';
+import { decodeMetadata, metadataBytes } from '../../../../dist/formats/wal/records.js';
+import { WalReplay } from '../../../../dist/formats/wal/replay.js';
+import { SegmentReader } from '../../../../dist/formats/wal/segment-reader.js';
+import { decodeSnapFile, encodeSnapFile } from '../../../../dist/formats/wal/snap-file.js';
 import { encodeLease, leaseKey } from '../../../../dist/lease/record.js';
 import { encodeConfState } from '../../../../dist/member/records/conf-state-record.js';
 import { DatabaseChecker } from '../../../../dist/member/snapshot/database-checker.js';
@@ -37,16 +46,7 @@ import { readSavedIndex, writeSavedIndex } from '../../../../dist/mvcc/index/sav
 import { KeyState } from '../../../../dist/mvcc/key-index.js';
 import { encodeRevision } from '../../../../dist/mvcc/revision-bytes.js';
 import { readRows, rowBytesMax, writeRow } from '../../../../dist/v2/page-rows.js';
-import { BoltFile } from '../../../../dist/wire/bolt/bolt-file.js';
-import { BoltPlan, BoltWriter } from '../../../../dist/wire/bolt/bolt-writer.js';
-import { BoltError } from '../../../../dist/wire/bolt/format.js';
 import { byteView, Compressor, Decompressor } from '../../../../dist/wire/lz.js';
-import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
-import { frameBeginsIn } from '../../../../dist/wire/wal/frame-search.js';
-import { decodeMetadata, metadataBytes } from '../../../../dist/wire/wal/records.js';
-import { WalReplay } from '../../../../dist/wire/wal/replay.js';
-import { SegmentReader } from '../../../../dist/wire/wal/segment-reader.js';
-import { decodeSnapFile, encodeSnapFile } from '../../../../dist/wire/wal/snap-file.js';
 import { jsonTokens } from '../mutate.js';
 import { same, some, written } from '../oracles.js';
 
@@ -128,7 +128,7 @@ const oldStore = {
   parse: (input) => readOldStore(input) !== undefined,
 };
 
-/** @type {(file: Bytes) => import('../../../../dist/wire/database-source.js').DatabaseSource} */
+/** @type {(file: Bytes) => import('../../../../dist/formats/database-source.js').DatabaseSource} */
 const sourceOf = (file) => ({
   sizeBytes: file.length,
   read(offset, length) {

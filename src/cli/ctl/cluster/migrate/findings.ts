@@ -6,8 +6,8 @@ import { printBytes } from '../../../../base/text/go-text.js';
 import { shellCommand } from '../../../../base/text/shell-word.js';
 import { joinableVersionMin } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion } from '../../../../cluster/version.js';
+import { keyBytesMax } from '../../../../formats/bolt/format.js';
 import { grantedBytesMax } from '../../../../rpc/auth-limits.js';
-import { keyBytesMax } from '../../../../wire/bolt/format.js';
 
 export interface Finding {
   /** An `obstacle` blocks the migration. `unchecked` means that a check could not run. */

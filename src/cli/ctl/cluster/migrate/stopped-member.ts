@@ -22,6 +22,8 @@ import { DatabaseFile } from '../../../../disk/snapshot/database-file.js';
 import { freeBytesOf } from '../../../../disk/values/held-files.js';
 import { identityOf } from '../../../../disk/wal/member-log.js';
 import { logExists } from '../../../../disk/wal/wal.js';
+import { BoltFile } from '../../../../formats/bolt/bolt-file.js';
+import type { OpenedWal } from '../../../../formats/wal/open.js';
 import { AlarmType } from '../../../../gen/api.js';
 import { migrateV2Store } from '../../../../member/log/old-v2-store.js';
 import {
@@ -34,9 +36,7 @@ import {
 import { loadMembers } from '../../../../member/records/recorded-members.js';
 import { appliedKey, buckets, readRecordedNumber } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
-import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
 import { decodeRawText, hasRawBytes } from '../../../../wire/proto/raw-text.js';
-import type { OpenedWal } from '../../../../wire/wal/open.js';
 import { dataDirError } from '../../../utl/stopped-directory.js';
 import {
   accountFindings,

@@ -4,11 +4,11 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
-import { decodeFailure } from '../proto/failure.js';
-import { Reader } from '../proto/reader.js';
-import { bytesFieldSize, varintSize, Writer } from '../proto/writer.js';
-import { confStateSize, decodeConfState, writeConfState } from '../raftpb/codec-snapshot.js';
-import type { ConfState } from '../raftpb/types.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { Reader } from '../../wire/proto/reader.js';
+import { bytesFieldSize, varintSize, Writer } from '../../wire/proto/writer.js';
+import { confStateSize, decodeConfState, writeConfState } from '../../wire/raftpb/codec-snapshot.js';
+import type { ConfState } from '../../wire/raftpb/types.js';
 
 /** The member that owns the log. */
 export interface WalMetadata {

@@ -15,8 +15,8 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { decodeFailure } from '../proto/failure.js';
-import { Reader } from '../proto/reader.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { Reader } from '../../wire/proto/reader.js';
 import { type Checksum, frameHeaderBytes, recordType, sectorBytes } from './format.js';
 import { frameBeginsIn } from './frame-search.js';
 

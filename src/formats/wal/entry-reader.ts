@@ -7,8 +7,8 @@
  */
 
 import type { Bytes } from '../../base/bytes.js';
-import { decodeEntry } from '../raftpb/codec.js';
-import type { Entry } from '../raftpb/types.js';
+import { decodeEntry } from '../../wire/raftpb/codec.js';
+import type { Entry } from '../../wire/raftpb/types.js';
 import type { Segment } from './directory.js';
 import { type Checksum, recordType } from './format.js';
 import { SegmentChunks } from './segment-chunks.js';

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { crc32c } from '../../base/hashes/crc32c.js';
-import { Writer } from '../proto/writer.js';
+import { Writer } from '../../wire/proto/writer.js';
 import { WalEncoder } from './encoder.js';
 import { parseSegmentName, segmentName } from './format.js';
 import { WalReplay } from './replay.js';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';
-import type { Entry } from '../raftpb/types.js';
+import type { Entry } from '../../wire/raftpb/types.js';
 import { EntryReader, type LogFiles } from './entry-reader.js';
 import { createWal } from './open.js';
 import { WalWriter } from './writer.js';

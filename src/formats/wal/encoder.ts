@@ -6,9 +6,9 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { varintSize, type Writer } from '../proto/writer.js';
-import { entrySize, hardStateSize, writeEntry, writeHardState } from '../raftpb/codec.js';
-import type { Entry, HardState } from '../raftpb/types.js';
+import { varintSize, type Writer } from '../../wire/proto/writer.js';
+import { entrySize, hardStateSize, writeEntry, writeHardState } from '../../wire/raftpb/codec.js';
+import type { Entry, HardState } from '../../wire/raftpb/types.js';
 import { type Checksum, frameHeaderBytes, type RecordType, recordType } from './format.js';
 import { positionSize, type SnapshotPosition, writeSnapshotRecord } from './records.js';
 

@@ -11,10 +11,10 @@
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { noMember } from '../../base/ids.js';
-import { InternalRaftRequest } from '../messages/raft-request.js';
-import { decodeFailure } from '../proto/failure.js';
-import { decodeEntry, decodeHardState } from '../raftpb/codec.js';
-import { type Entry, entryType, type HardState } from '../raftpb/types.js';
+import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';
+import { type Entry, entryType, type HardState } from '../../wire/raftpb/types.js';
 import { recordType } from './format.js';
 import { decodeSnapshotRecord, type SnapshotPosition } from './records.js';
 import type { SegmentReader } from './segment-reader.js';

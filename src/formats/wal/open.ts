@@ -9,8 +9,8 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
-import { Writer } from '../proto/writer.js';
-import type { Entry, HardState } from '../raftpb/types.js';
+import { Writer } from '../../wire/proto/writer.js';
+import type { Entry, HardState } from '../../wire/raftpb/types.js';
 import { listSegments, type Segment, selectSegments, temporaryNames } from './directory.js';
 import { type Disk, DiskFailure } from './disk.js';
 import { WalEncoder } from './encoder.js';

@@ -7,15 +7,15 @@ import { forSeeds } from '../../base/fixtures/seeds.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { raftStorage } from '../../member/log/recovered-log.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
-import { Writer } from '../proto/writer.js';
-import { entryType } from '../raftpb/types.js';
+import { Writer } from '../../wire/proto/writer.js';
+import { entryType } from '../../wire/raftpb/types.js';
 import { WalEncoder } from './encoder.js';
 import { WalReplay } from './replay.js';
 import { SegmentReader } from './segment-reader.js';
 import { SegmentWindow } from './segment-window.js';
 
 const name = '0000000000000000-0000000000000000.wal';
-const written = readFileSync(new URL(`../../../src/wire/wal/testdata/go-3.7.1/${name}`, import.meta.url));
+const written = readFileSync(new URL(`../../../src/formats/wal/testdata/go-3.7.1/${name}`, import.meta.url));
 
 test('a window finds what the whole file shows, whatever the damage', () => {
   const ends = new Set<string | undefined>();

@@ -18,8 +18,8 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
-import { Writer } from '../proto/writer.js';
-import type { HardState } from '../raftpb/types.js';
+import { Writer } from '../../wire/proto/writer.js';
+import type { HardState } from '../../wire/raftpb/types.js';
 import type { WalBatch } from './batch.js';
 import type { Segment } from './directory.js';
 import type { Disk, DiskFailure, DiskFile, Done } from './disk.js';

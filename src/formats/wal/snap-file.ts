@@ -3,11 +3,11 @@
  * The name contains term and index, so names sort in the order of the snapshots.
  */
 import type { Bytes } from '../../base/bytes.js';
-import { decodeFailure } from '../proto/failure.js';
-import { Reader } from '../proto/reader.js';
-import { bytesFieldSize, Writer } from '../proto/writer.js';
-import { decodeSnapshot, snapshotSize, writeSnapshot } from '../raftpb/codec-snapshot.js';
-import type { Snapshot } from '../raftpb/types.js';
+import { decodeFailure } from '../../wire/proto/failure.js';
+import { Reader } from '../../wire/proto/reader.js';
+import { bytesFieldSize, Writer } from '../../wire/proto/writer.js';
+import { decodeSnapshot, snapshotSize, writeSnapshot } from '../../wire/raftpb/codec-snapshot.js';
+import type { Snapshot } from '../../wire/raftpb/types.js';
 import { type Checksum, hex16 } from './format.js';
 
 export type SnapFile =

@@ -6,7 +6,7 @@
  * are rare and safe: a torn write is then reported as corruption, and nothing is truncated.
  */
 import type { Bytes } from '../../base/bytes.js';
-import { Reader } from '../proto/reader.js';
+import { Reader } from '../../wire/proto/reader.js';
 import { frameHeaderBytes, recordType } from './format.js';
 
 const typeTag = 0x08;

@@ -1,4 +1,4 @@
-import type { Entry, HardState, Snapshot } from '../raftpb/types.js';
+import type { Entry, HardState, Snapshot } from '../../wire/raftpb/types.js';
 
 /** What one turn adds to the log, in one write: the snapshot record first, then the entries, then the hard state. */
 export interface WalBatch {

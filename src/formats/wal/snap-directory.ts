@@ -4,7 +4,7 @@
  * `.broken`, and the next older one is tried.
  */
 import type { Logger } from '../../base/logger.js';
-import type { Snapshot } from '../raftpb/types.js';
+import type { Snapshot } from '../../wire/raftpb/types.js';
 import { type Disk, DiskFailure, type DiskFile, type Done } from './disk.js';
 import { type Checksum, hex16 } from './format.js';
 import { decodeSnapFile, encodeSnapFile, parseSnapDbName, snapName } from './snap-file.js';

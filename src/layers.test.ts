@@ -138,7 +138,7 @@ test('shipped code imports nothing that is for tests', () => {
 test('only the server sees all parts of a member at once', () => {
   const sees = (file: string) => /\bAssembledMember\b/.test(readFileSync(join(source, file), 'utf8'));
   const others = files.filter((file) => !isForTests(file) && layerOf(file) !== 'server' && sees(file));
-  deepEqual(others, ['member/assembly.ts']);
+  deepEqual(others, ['server/assembly.ts']);
 });
 
 test('outside local/ and the assembly, a component names what it uses of the local member', () => {

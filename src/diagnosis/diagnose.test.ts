@@ -1,7 +1,7 @@
 // Proves: each rule is silent below its threshold and without its metrics, and reports from the threshold on.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { noSpaceFailure } from '../member/damage/status.js';
+import { noSpaceFailure } from '../repair/damage/status.js';
 import { advice, fillTemplate, stepsOf } from './advice.js';
 import { diagnose } from './diagnose.js';
 import { isSimple } from './finding.js';

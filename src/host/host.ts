@@ -21,8 +21,8 @@ import { diskStorage } from '../disk/disk-storage.js';
 import { resolveCopiedRestore } from '../disk/offline/copied-restore.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
 import { replicaOptionErrors, requestTimeoutMsOf } from '../member/config/options.js';
-import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
+import type { LifecycleLink } from '../member/ports/error-boundary.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
@@ -70,7 +70,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     const known = directory?.knowsPeers === true && !forceNewCluster ? directory.identity : undefined;
     if (known !== undefined) await waitUntilListed(known, options, deps, directory);
 
-    // 3. The lifecycle decides what comes next (`member/lifecycle/lifecycle.ts`). Without damage, that is `open`.
+    // 3. The lifecycle decides what comes next (`repair/lifecycle/lifecycle.ts`). Without damage, that is `open`.
     const host = new SupervisedHost(options, deps, directory, {
       open: (link) => openServer(options, deps, link, known !== undefined),
       quarantine() {

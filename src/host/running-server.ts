@@ -8,7 +8,7 @@ import type { Storage } from '../disk/storage.js';
 import { withForwardedUser } from '../http/forwarded-user.js';
 import { type MembersOnlyDeps, membersOnly } from '../http/members-only.js';
 import type { HttpHead } from '../http/message.js';
-import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
+import type { LifecycleLink } from '../member/ports/error-boundary.js';
 import type { World } from '../member/ports/world.js';
 import { http1Limits } from '../net/http1/server.js';
 import { inflaters } from '../net/inflate.js';

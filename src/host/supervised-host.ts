@@ -1,5 +1,5 @@
 /**
- * Carries out the decisions of `member/lifecycle/lifecycle.ts` on this machine. Servers are started and stopped, while
+ * Carries out the decisions of `repair/lifecycle/lifecycle.ts` on this machine. Servers are started and stopped, while
  * the process and its ports stay up.
  */
 
@@ -17,16 +17,16 @@ import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.j
 import { startingPort } from '../http/starting-port.js';
 import { startupView } from '../http/ui-api/startup-view.js';
 import { requestTimeoutMsOf } from '../member/config/options.js';
-import type { RepairDirectory } from '../member/damage/directory.js';
-import type { Damage } from '../member/damage/status.js';
-import type { LifecycleLink } from '../member/lifecycle/error-boundary.js';
-import type { StopReason } from '../member/lifecycle/lifecycle.js';
+import type { LifecycleLink } from '../member/ports/error-boundary.js';
 import { AdmissionDecisions } from '../member/proposals/admission.js';
-import type { PeerConnection } from '../member/repair/repair-peers.js';
 import { warnOfReportedRemoval } from '../member/state/permanent-stop.js';
-import { type MemberStorage, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
+import type { RepairDirectory } from '../repair/damage/directory.js';
+import type { Damage } from '../repair/damage/status.js';
+import type { StopReason } from '../repair/lifecycle/lifecycle.js';
+import type { PeerConnection } from '../repair/rebuild/repair-peers.js';
+import { type MemberStorage, type SupervisedMachine, type SupervisedMember, Supervisor } from '../repair/supervisor.js';
 import type { Server } from '../server/server.js';
 import { recordDisplacement } from './bootstrap/displacement.js';
 import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';

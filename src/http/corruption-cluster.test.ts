@@ -8,9 +8,9 @@ import { runTasks } from '../base/fixtures/run-tasks.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/tasks/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
-import { CorruptionChecker } from '../member/hashes/corruption.js';
-import { kvHasher } from '../member/hashes/kv-hasher.js';
 import type { Peers } from '../member/ports/peers.js';
+import { CorruptionChecker } from '../repair/hashes/corruption.js';
+import { kvHasher } from '../repair/hashes/kv-hasher.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 

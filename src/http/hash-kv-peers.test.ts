@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import type { ClusterId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
-import type { HashKvResult } from '../member/hashes/kv-hasher.js';
+import type { HashKvResult } from '../repair/hashes/kv-hasher.js';
 import { decodeHashKvResponse, encodeHashKvRequest } from '../wire/messages/hash-kv-json.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 import type { HttpResponse } from './message.js';

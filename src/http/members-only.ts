@@ -8,7 +8,7 @@ import type { Bytes } from '../base/bytes.js';
 import { LeaseInternalRequestSchema } from '../gen/leasepb/lease_pb.js';
 import { peerRevisionAtPath, peerWritesPath } from '../member/history/history-lookup.js';
 import { leasesInternalPath } from '../member/leases/peer-lessor.js';
-import { revisionsPath } from '../member/repair/revisions.js';
+import { revisionsPath } from '../repair/rebuild/revisions.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { CheckedRequest, type RequestCheck } from './checked-request.js';
 import type { Serve } from './exchange.js';

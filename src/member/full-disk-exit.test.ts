@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { MemberId } from '../base/ids.js';
 import type { DiskSpace } from '../base/storage/disk-space.js';
 import { decideExit, FullDiskExit } from './full-disk-exit.js';
-import type { SurveyResult } from './repair/survey.js';
+import type { SurveyResult } from './peers/survey.js';
 
 const idOf = (n: number) => BigInt(n) as MemberId;
 const membersOf = (voters: number, learners = 0) =>

@@ -11,12 +11,12 @@ import type { DiskSpace } from '../base/storage/disk-space.js';
 import type { Member } from '../cluster/member.js';
 import { quorumOf } from '../cluster/readiness.js';
 import type { MembershipStore } from '../cluster/store.js';
+import type { Repair } from '../repair/repair.js';
 import type { MemberOptions } from './config/options.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
-import type { ErrorBoundary } from './lifecycle/error-boundary.js';
+import { canCommit, type Survey } from './peers/survey.js';
+import type { ErrorBoundary } from './ports/error-boundary.js';
 import type { MemberApi } from './ports/member-api.js';
-import type { Repair } from './repair/repair.js';
-import { canCommit, type Survey } from './repair/survey.js';
 import type { ResourceMonitor } from './resources/resource-monitor.js';
 
 /** How many election timeouts to wait before exiting, in case space is freed, for example by deleting a log file. */

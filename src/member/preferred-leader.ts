@@ -21,9 +21,9 @@ import {
 } from './leadership/preference.js';
 import type { LocalMember } from './local/local-member.js';
 import type { RaftLoop } from './local/raft-loop.js';
+import { canCommit, type Survey, surveyPeers } from './peers/survey.js';
 import { backgroundContext } from './ports/member-api.js';
 import type { Peers } from './ports/peers.js';
-import { canCommit, type Survey, surveyPeers } from './repair/survey.js';
 
 export interface PreferredLeaderDeps {
   readonly member: Pick<

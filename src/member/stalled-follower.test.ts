@@ -6,8 +6,8 @@ import { utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/text/json.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
+import { reportJson, type SurveyDeps, surveyPeers } from './peers/survey.js';
 import { backgroundContext } from './ports/member-api.js';
-import { reportJson, type SurveyDeps, surveyPeers } from './repair/survey.js';
 
 function clusterOf(options = {}) {
   const cluster = new MemoryCluster(3, options);

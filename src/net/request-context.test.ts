@@ -9,7 +9,7 @@ import { create, type DescMethod, toJsonString } from '@bufbuild/protobuf';
 import type { Passwords } from '../auth/passwords.js';
 import { utf8 } from '../base/bytes.js';
 import { Auth, Cluster, KV, Maintenance } from '../gen/etcdserverpb/rpc_pb.js';
-import type { AssembledMember } from '../member/assembly.js';
+import type { AssembledMember } from '../server/assembly.js';
 import { MemoryServers, TypedCall } from '../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { Http1Server, http1Limits } from './http1/server.js';

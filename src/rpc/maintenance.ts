@@ -20,8 +20,8 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { KvHasher } from '../member/hashes/kv-hasher.js';
 import { type MemberApi, requestField } from '../member/ports/member-api.js';
+import type { KvHasher } from '../repair/hashes/kv-hasher.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
 import { exactQuotaField } from '../wire/messages/status-request.js';

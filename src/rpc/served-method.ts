@@ -7,7 +7,7 @@
 
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
-import type { ErrorBoundary } from '../member/lifecycle/error-boundary.js';
+import type { ErrorBoundary } from '../member/ports/error-boundary.js';
 import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { AdmissionDecisions } from '../member/proposals/admission.js';

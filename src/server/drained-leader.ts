@@ -1,7 +1,7 @@
 /** Hands the leadership over while this member is drained, also if it wins a later election. */
 import type { MemberId } from '../base/ids.js';
-import type { AssembledMember } from '../member/assembly.js';
-import { canCommit, surveyPeers } from '../member/repair/survey.js';
+import { canCommit, surveyPeers } from '../member/peers/survey.js';
+import type { AssembledMember } from './assembly.js';
 
 type DrainedLeaderDeps = Pick<AssembledMember, 'member' | 'members' | 'peers' | 'transfer' | 'options'>;
 

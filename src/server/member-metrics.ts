@@ -3,7 +3,7 @@
 import { noMember } from '../base/ids.js';
 import type { Counters } from '../base/metrics/counters.js';
 import { memoryPerLeaseBytes } from '../lease/store.js';
-import type { AssembledMember } from '../member/assembly.js';
+import type { AssembledMember } from './assembly.js';
 
 export function updateMetrics(assembled: AssembledMember, counters: Counters): void {
   const { member, logWriter, events, store, hub, background, summary, deadlines, leaseTasks } = assembled;

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { HealthCounters, healthRoutes } from '../http/health.js';
-import type { AssembledMember } from '../member/assembly.js';
+import type { AssembledMember } from './assembly.js';
 import { MemoryCluster } from './fixtures/memory-cluster.js';
 import { MemberProbe } from './member-probe.js';
 

@@ -8,12 +8,12 @@
 import { utf8 } from '../base/bytes.js';
 import { idToHex, noMember } from '../base/ids.js';
 import type { HealthProbe } from '../http/health-probe.js';
-import type { AssembledMember } from '../member/assembly.js';
 import { leasesPath } from '../member/leases/peer-lessor.js';
 import { backgroundContext } from '../member/ports/member-api.js';
 import { getRequest } from '../member/ports/peers.js';
 import type { RawNode } from '../raft/raw-node.js';
 import { errors } from '../wire/errors.js';
+import type { AssembledMember } from './assembly.js';
 
 const probeKey = utf8('health');
 const methodNotAllowed = 405;

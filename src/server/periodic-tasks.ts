@@ -14,7 +14,7 @@
  * The other timers belong to the host, because they need files, sockets or the process, or must outlive a server. Most
  * of them share the heartbeat's wake-ups (net/wake-ups.ts):
  *
- *     each heartbeat       the lifecycle starts a repair step if one is due    member/supervisor.ts
+ *     each heartbeat       the lifecycle starts a repair step if one is due    repair/supervisor.ts
  *     five times a second  event loop delay and garbage are checked            host/process/
  *     twice a second       connections check deadlines and keepalives          net/listener.ts
  *     twice a second       the key index is saved, if enough has changed       disk/values/saved-index.ts
@@ -30,7 +30,7 @@ import { RecentShares } from '../base/tasks/thread-time.js';
 import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import type { WriteProposer } from '../http/v2/writes.js';
-import type { AssembledMember } from '../member/assembly.js';
+import type { AssembledMember } from './assembly.js';
 import { DrainedLeader } from './drained-leader.js';
 import type { MemberProbe } from './member-probe.js';
 import type { PeriodicTask } from './scheduler.js';

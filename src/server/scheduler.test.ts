@@ -4,7 +4,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MemberId, noMember } from '../base/ids.js';
 import { ThreadTime } from '../base/tasks/thread-time.js';
-import { ErrorBoundary } from '../member/lifecycle/error-boundary.js';
+import { ErrorBoundary } from '../member/ports/error-boundary.js';
 import { Mode } from '../member/ports/mode.js';
 import type { RestoreListener } from '../member/snapshot/restorer.js';
 import { type PeriodicTask, Scheduler } from './scheduler.js';

@@ -11,7 +11,7 @@
 import { noMember } from '../base/ids.js';
 import { TaskQueue } from '../base/tasks/task-queue.js';
 import type { ThreadTime } from '../base/tasks/thread-time.js';
-import type { ErrorBoundary } from '../member/lifecycle/error-boundary.js';
+import type { ErrorBoundary } from '../member/ports/error-boundary.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Restorer } from '../member/snapshot/restorer.js';

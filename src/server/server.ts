@@ -16,7 +16,6 @@ import { Gateway } from '../http/json/gateway.js';
 import { createMethodCounters } from '../http/metrics/grpc-metrics.js';
 import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
-import { type AssembledMember, type AssemblyDeps, assemble } from '../member/assembly.js';
 import type { MemberOptions } from '../member/config/options.js';
 import type { Store } from '../mvcc/store.js';
 import type { AuditSink } from '../rpc/clients/audit-log.js';
@@ -28,6 +27,7 @@ import { createGrpcServer, type GrpcServer, type GrpcServerOptions } from '../wi
 import type { Method, Services } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import type { Message } from '../wire/raftpb/types.js';
+import { type AssembledMember, type AssemblyDeps, assemble } from './assembly.js';
 import { compactions } from './compaction.js';
 import { type EndpointOptions, type Endpoints, endpointsOf, type ProcessView } from './endpoints.js';
 import { MemberProbe } from './member-probe.js';

@@ -3,11 +3,11 @@
 import type { Slices, TaskQueue } from '../base/tasks/task-queue.js';
 import { withBudget } from '../base/tasks/work.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
-import type { AssembledMember } from '../member/assembly.js';
-import { kvHasher } from '../member/hashes/kv-hasher.js';
 import { hashAll } from '../mvcc/store-hashes.js';
+import { kvHasher } from '../repair/hashes/kv-hasher.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
 import { errors } from '../wire/errors.js';
+import type { AssembledMember } from './assembly.js';
 
 export function storeMaintenance(
   assembled: AssembledMember,

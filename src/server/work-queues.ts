@@ -1,7 +1,7 @@
 /** The scheduler's work queues and their weights. */
 import type { TaskQueue } from '../base/tasks/task-queue.js';
-import type { AssembledMember } from '../member/assembly.js';
 import type { Store } from '../mvcc/store.js';
+import type { AssembledMember } from './assembly.js';
 import type { MemberServices } from './services.js';
 import type { WorkQueue } from './time-shares.js';
 

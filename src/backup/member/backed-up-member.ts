@@ -4,16 +4,16 @@ import type { Logger } from '../../base/logger.js';
 import type { Counters } from '../../base/metrics/counters.js';
 import type { BetweenEntries } from '../../member/applying/between-entries.js';
 import type { MemberOptions } from '../../member/config/options.js';
-import type { ErrorBoundary } from '../../member/lifecycle/error-boundary.js';
 import type { LocalMember } from '../../member/local/local-member.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import type { ErrorBoundary } from '../../member/ports/error-boundary.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
-import type { Repair } from '../../member/repair/repair.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { ClockCheck } from '../../member/time/clock-check.js';
 import type { ConfirmingRead } from '../../member/time/confirming-read.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
+import type { Repair } from '../../repair/repair.js';
 
 export interface BackedUpMember
   extends Pick<ReplicatedState, 'store' | 'leases' | 'auth' | 'v2' | 'alarms' | 'members'> {

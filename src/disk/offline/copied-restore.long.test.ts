@@ -9,7 +9,7 @@ import { silentLogger } from '../../base/logger.js';
 import type { Unservable } from '../../base/storage/unservable.js';
 import { putKeys, shortenSegments } from '../../cli/fixtures/filled-directory.js';
 import { startMember } from '../../host/embed.js';
-import { writeConflict } from '../../member/damage/marker.js';
+import { writeConflict } from '../../repair/damage/marker.js';
 import { databaseIn } from '../data-dir/go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { makeCopySources, putState, stateAt, utility } from '../fixtures/copied-restores.js';

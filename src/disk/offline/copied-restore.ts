@@ -10,7 +10,7 @@ import { isBug } from '../../base/check.js';
 import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { snapName } from '../../formats/wal/snap-file.js';
-import { readMarker } from '../../member/damage/marker.js';
+import { readMarker } from '../../repair/damage/marker.js';
 import { databaseIn, hasGoDatabase } from '../data-dir/go-data-dir.js';
 import { beforeRestoreName, logFolderOf, snapFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { type MemberFolders, moveEntries } from '../data-dir/quarantine-member.js';

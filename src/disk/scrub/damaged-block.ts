@@ -1,7 +1,7 @@
 /** Rebuilds a value file's damaged block from a peer's revisions. The result must match its catalog entry. */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
-import type { BlockCandidate } from '../../member/repair/examination.js';
+import type { BlockCandidate } from '../../repair/rebuild/examination.js';
 import {
   compareRevisions,
   endOfRevisions,
@@ -9,7 +9,7 @@ import {
   type Revisions,
   type Row,
   successorOf,
-} from '../../member/repair/revisions.js';
+} from '../../repair/rebuild/revisions.js';
 import type { Compressor } from '../../wire/lz.js';
 import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../values/block.js';
 

@@ -5,8 +5,9 @@ import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../ba
 import { isBug } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
-import type { Damage } from '../../member/damage/status.js';
-import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
+import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
+import type { Damage } from '../../repair/damage/status.js';
+import type { DamagedBlock, ExaminedValues } from '../../repair/rebuild/examination.js';
 import {
   compareRevisions,
   endOfRevisions,
@@ -14,8 +15,7 @@ import {
   type Revisions,
   type Row,
   type RowPosition,
-} from '../../member/repair/revisions.js';
-import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
+} from '../../repair/rebuild/revisions.js';
 import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
 import { withFileNow } from '../io.js';

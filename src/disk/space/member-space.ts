@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { Fields, Logger } from '../../base/logger.js';
 import type { DiskCounters } from '../../base/metrics/counters.js';
 import type { DiskSpace } from '../../base/storage/disk-space.js';
-import { quarantineIn } from '../../member/damage/replacement.js';
+import { quarantineIn } from '../../repair/damage/quarantine.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import type { LogTrimmer } from './log-trimmer.js';

@@ -21,9 +21,9 @@ import { type ForcedCluster, forceSingleMember } from '../../member/log/force-ne
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
-import { Replay, type ReplayOptions } from '../../member/replay.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { bumpStep } from '../../mvcc/revision-bump.js';
+import { Replay, type ReplayOptions } from '../../server/offline-replay.js';
 
 export type ForcedStorage = Pick<
   Storage,

@@ -14,11 +14,11 @@ import type { Identity } from '../../disk/storage.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpHead, type HttpResponse, notFound, textType } from '../../http/message.js';
 import { memberList } from '../../http/peer-port.js';
-import { countField } from '../../member/damage/status.js';
 import { hashKvPath } from '../../member/peers/peer-hashes.js';
-import { repairPath } from '../../member/repair/survey.js';
+import { repairPath } from '../../member/peers/survey.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { parseCluster } from '../../net/running-cluster.js';
+import { countField } from '../../repair/damage/status.js';
 
 /** Marks a member without data. The value is the ID of the cluster that the member would create, or `none`. */
 const emptyHeader = 'x-quorate-empty-member';

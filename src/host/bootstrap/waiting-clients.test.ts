@@ -8,9 +8,9 @@ import type { ClusterId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { jsonText } from '../../base/text/json.js';
 import { memberJson } from '../../cluster/member.js';
-import type { StoredIdentity } from '../../member/damage/identity-file.js';
 import { a, b, cluster, urlOf } from '../../net/fixtures/peers.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import type { StoredIdentity } from '../../repair/damage/identity-file.js';
 import { holdOrDisconnect, isAnyVoterServing } from './waiting-clients.js';
 
 test('clients are held until a peer has served twice in a row, and again once none does', async () => {

@@ -3,8 +3,9 @@
  * does, unless another voter is known to serve. Each closed connection lengthens a client's backoff, so a client with
  * no other member to try would reconnect long after the quorum is back. `http/starting-port.ts` has the exceptions.
  */
-import type { StoredIdentity } from '../../member/damage/identity-file.js';
+
 import type { RequestOptions } from '../../net/http-client.js';
+import type { StoredIdentity } from '../../repair/damage/identity-file.js';
 import { currentStateOf } from './peer-states.js';
 
 export interface WaitingClients {

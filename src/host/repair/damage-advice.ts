@@ -6,9 +6,9 @@ import { shellCommand } from '../../base/text/shell-word.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { DiskFull } from '../../disk/space/disk-reserve.js';
 import { damageAdvice } from '../../formats/wal/open.js';
-import type { RepairDirectory } from '../../member/damage/directory.js';
-import type { StopReason } from '../../member/lifecycle/lifecycle.js';
-import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
+import { conflictAdvice } from '../../repair/conflict-alarm.js';
+import type { RepairDirectory } from '../../repair/damage/directory.js';
+import type { StopReason } from '../../repair/lifecycle/lifecycle.js';
 
 /**
  * Returns advice for a damaged member. `autoRepair` is the value of `--auto-repair`. `--force-new-cluster` also

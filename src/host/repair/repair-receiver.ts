@@ -11,10 +11,10 @@ import { ReceivedDatabase } from '../../disk/snapshot/received-database.js';
 import { isDiskFullText } from '../../disk/space/disk-reserve.js';
 import type { DatabaseReceiver } from '../../disk/storage.js';
 import { freeBytesOf } from '../../disk/values/held-files.js';
-import type { RepairDirectory } from '../../member/damage/directory.js';
-import { snapFolderIn } from '../../member/damage/replacement.js';
-import { noSpaceFailure } from '../../member/damage/status.js';
 import type { SnapshotStore } from '../../net/peers/peer-deps.js';
+import type { RepairDirectory } from '../../repair/damage/directory.js';
+import { snapFolderIn } from '../../repair/damage/quarantine.js';
+import { noSpaceFailure } from '../../repair/damage/status.js';
 
 /** Smaller changes in free space are ignored, because other programs can cause them. */
 const freedBytesMin = 1 << 20;

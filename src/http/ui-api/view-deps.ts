@@ -7,11 +7,11 @@ import type { AppendTimes } from '../../member/peers/append-times.js';
 import type { MemberApi } from '../../member/ports/member-api.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
-import type { Repair } from '../../member/repair/repair.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { StateSummary } from '../../member/state/state-summary.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { RawNode } from '../../raft/raw-node.js';
+import type { Repair } from '../../repair/repair.js';
 
 export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'leases' | 'alarms' | 'members'> {
   readonly member: MemberApi & Pick<LocalMember, 'applied' | 'committed' | 'failedProposals'>;

@@ -3,7 +3,7 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
-import type { SurveyResult } from '../repair/survey.js';
+import type { SurveyResult } from '../peers/survey.js';
 import { blockingMembers } from './quorum-check.js';
 
 const ids = (numbers: readonly number[]) => numbers.map((n) => BigInt(n) as MemberId);

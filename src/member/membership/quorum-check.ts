@@ -7,7 +7,7 @@
  */
 import type { MemberId } from '../../base/ids.js';
 import { quorumOf } from '../../cluster/readiness.js';
-import { canCommit, type Survey } from '../repair/survey.js';
+import { canCommit, type Survey } from '../peers/survey.js';
 
 export interface QuorumInputs {
   readonly votersBefore: readonly MemberId[];

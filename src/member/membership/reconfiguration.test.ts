@@ -10,9 +10,9 @@ import { type Member, memberJson } from '../../cluster/member.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import { MemoryCluster, recoveredFrom, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { confChangeType, messageType } from '../../wire/raftpb/types.js';
+import { repairPath } from '../peers/survey.js';
 import { backgroundContext } from '../ports/member-api.js';
 import type { PeerResponse } from '../ports/peers.js';
-import { repairPath } from '../repair/survey.js';
 import { progressJson } from './learner-progress.js';
 import type { ChangeWaiter } from './reconfiguration.js';
 

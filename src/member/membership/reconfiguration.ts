@@ -25,10 +25,10 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
 import type { LocalMember } from '../local/local-member.js';
+import type { Survey } from '../peers/survey.js';
 import { backgroundContext, type MemberApi, rejectIfStale, type Waiter } from '../ports/member-api.js';
 import type { PeerResponse } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
-import type { Survey } from '../repair/survey.js';
 import { fetchLearnerIndex } from './learner-progress.js';
 import { blockingMembers } from './quorum-check.js';
 

@@ -7,7 +7,7 @@ import { get as getSecure } from 'node:https';
 import { after, test } from 'node:test';
 import { bodiless } from '../../http/exchange.js';
 import { repairingPort } from '../../http/repair.js';
-import { stoppedReport } from '../../member/repair/survey.js';
+import { stoppedReport } from '../../member/peers/survey.js';
 import { certified, issued, ofServer, testCa } from '../../net/fixtures/tls-files.js';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { Listener } from '../../net/listener.js';

@@ -8,8 +8,9 @@
  *
  * Users, alarms and members are replaced within one turn. Only the code that installs the snapshot is exempt.
  */
-import type { AssembledMember } from '../../member/assembly.js';
+
 import type { ValueStore } from '../../mvcc/value-store.js';
+import type { AssembledMember } from '../../server/assembly.js';
 import { assert } from './checker.js';
 
 /** Properties that reveal no content: memory and disk usage, and the lists of waiting readers. */

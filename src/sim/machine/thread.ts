@@ -8,7 +8,7 @@
 import type { Random } from '../../base/random.js';
 import { cost } from '../../base/tasks/work.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
-import type { AssembledMember } from '../../member/assembly.js';
+import type { AssembledMember } from '../../server/assembly.js';
 
 const sliceMs = 2;
 /** The cost of a small range, in the steps of `base/tasks/work.ts`. */

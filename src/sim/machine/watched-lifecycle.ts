@@ -3,9 +3,9 @@
  * numbers refer to `docs/internals/decisions/repair.md`.
  */
 import { type Fields, type Logger, silentLogger } from '../../base/logger.js';
-import { transition } from '../../member/lifecycle/lifecycle.js';
-import { type PlanInputs, planRepair, type RepairPlan } from '../../member/repair/plan.js';
-import type { SupervisorDeps } from '../../member/supervisor.js';
+import { transition } from '../../repair/lifecycle/lifecycle.js';
+import { type PlanInputs, planRepair, type RepairPlan } from '../../repair/rebuild/plan.js';
+import type { SupervisorDeps } from '../../repair/supervisor.js';
 import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { SimWorld } from './world.js';

@@ -1,8 +1,8 @@
 /** Bugs in the handling of the databases that arrive with snapshots. */
 
 import { utf8 } from '../../base/bytes.js';
+import { repairPath } from '../../member/peers/survey.js';
 import { getRequest } from '../../member/ports/peers.js';
-import { repairPath } from '../../member/repair/survey.js';
 import { fileEndpoints } from '../../net/peers/snapshot-files.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { assert } from '../checkers/checker.js';

@@ -1,7 +1,7 @@
 // Proves: a follower with space for one snapshot catches up although transfers overlap, stall and break.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Rebuild } from '../../member/repair/rebuild.js';
+import { Rebuild } from '../../repair/rebuild/rebuild.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { checkTotals, forRuns, seedsFrom } from './runs.js';
 import { ScriptedCluster } from './scripted-cluster.js';

@@ -1,0 +1,35 @@
+/** Wraps a dump so that damage found while reading it fails the reader, instead of yielding a truncated file. */
+import { noBytes } from '../../base/bytes.js';
+import type { DatabaseDump } from '../ports/database-dump.js';
+import type { ErrorBoundary } from '../ports/error-boundary.js';
+
+export function guardedDump(dump: DatabaseDump, boundary: ErrorBoundary): DatabaseDump {
+  let onLost = () => {};
+  let isLost = false;
+  const guarded = <T>(read: () => T, fallback: T): T => {
+    const result = boundary.run(() => ({ value: read() }));
+    if (result !== undefined) return result.value;
+    const isFirst = !isLost;
+    isLost = true;
+    if (isFirst) onLost();
+    return fallback;
+  };
+  const { index, term, revision, confState } = dump;
+  return {
+    index,
+    term,
+    revision,
+    confState,
+    get sizeBytes() {
+      return dump.sizeBytes;
+    },
+    omitRevisions: () => dump.omitRevisions(),
+    plan: (bytes) => guarded(() => dump.plan(bytes), false),
+    next: (bytes) => guarded(() => dump.next(bytes), noBytes),
+    whenLost(listener) {
+      onLost = listener;
+      dump.whenLost(listener);
+    },
+    close: () => dump.close(),
+  };
+}

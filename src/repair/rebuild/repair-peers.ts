@@ -1,0 +1,61 @@
+/** Tracks a halted member's peers. Adopts the member list that they report, because the local one may be stale. */
+import type { MemberId } from '../../base/ids.js';
+import type { Member } from '../../cluster/member.js';
+import { type Survey, type SurveyResult, surveyPeers } from '../../member/peers/survey.js';
+import type { World } from '../../member/ports/world.js';
+import type { HistoryMark } from '../damage/history.js';
+import type { StoredIdentity } from '../damage/identity-file.js';
+
+export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'request'> & Pick<World, 'send'>;
+
+export class RepairPeers {
+  members: readonly Member[] = [];
+  /** Grows whenever a hash request is slow, because hashing 8 GiB on a slow disk takes minutes. */
+  hashTimeoutMs = 30_000;
+  readonly #knownUrls = new Map<MemberId, string>();
+
+  constructor(
+    readonly connection: PeerConnection,
+    readonly identity: StoredIdentity,
+    private readonly electionMs: number,
+  ) {
+    this.#setMembers(identity.members);
+  }
+
+  survey(mark: HistoryMark, done: (survey: Survey) => void): void {
+    const { connection, identity, electionMs } = this;
+    surveyPeers(
+      { peers: connection, own: identity, timeoutMs: Math.max(electionMs, 1000), mark },
+      this.members,
+      (survey) => {
+        const { state, members = this.members } = newestResult(survey, identity.memberId, mark) ?? {};
+        // Keep learners that an etcd peer does not list. Its list may be stale, and they may have the only other copy.
+        const isKept = ({ id, isLearner }: Member) =>
+          state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
+        this.#setMembers([...members, ...this.members.filter(isKept)]);
+        done(survey);
+      },
+    );
+  }
+
+  #setMembers(members: readonly Member[]): void {
+    const peers = this.connection;
+    this.members = members;
+    for (const { id, peerUrls } of members) {
+      const knownUrls = this.#knownUrls.get(id);
+      if (id === this.identity.memberId || knownUrls === peerUrls.join()) continue;
+      this.#knownUrls.set(id, peerUrls.join());
+      if (knownUrls === undefined) peers.add(id, peerUrls);
+      else peers.update(id, peerUrls);
+    }
+  }
+}
+
+/** The result of the peer that has applied most, among those that list this member and at least one other. */
+function newestResult(survey: Survey, own: MemberId, { index }: HistoryMark): SurveyResult | undefined {
+  const appliedOf = ({ state }: SurveyResult) => (state.kind === 'intact' ? state.applied : index);
+  return [...survey.values()]
+    .filter((result) => appliedOf(result) >= index)
+    .sort((a, b) => appliedOf(b) - appliedOf(a))
+    .find(({ members = [] }) => members.length > 1 && members.some(({ id }) => id === own));
+}

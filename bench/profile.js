@@ -47,7 +47,7 @@ const stages = [
   ['client connections', / (net|wire\/http2|wire\/grpc)\//],
   ['log', / (formats\/wal\/|disk\/(disk|wal|member-log)\.js)/],
   ['store', / (apply|mvcc|lease|disk\/values)\//],
-  ['raft and requests', / (raft|member|rpc|auth)\//],
+  ['raft and requests', / (raft|member|repair|rpc|auth)\//],
 ];
 
 // The harness rebuilds outdated bundles only on this first call.

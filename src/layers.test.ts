@@ -23,6 +23,7 @@ const layers = [
   'v2',
   'apply',
   'member',
+  'repair',
   'rpc',
   'http',
   'server',
@@ -37,7 +38,7 @@ const layers = [
   'testing',
   'cli',
 ];
-/** The folders of `member/`, from the bottom up. The files directly in `member/` come last, and assemble the others. */
+/** The folders of `member/`, from the bottom up. The files directly in `member/` come last. */
 const memberLayers = [
   'config',
   'ports',
@@ -55,13 +56,11 @@ const memberLayers = [
   'local',
   'leadership',
   'leases',
-  'damage',
-  'lifecycle',
-  'repair',
-  'hashes',
   'membership',
   'root',
 ];
+/** The folders of `repair/`, from the bottom up. `root` stands for the files directly in it. */
+const repairLayers = ['damage', 'lifecycle', 'history', 'rebuild', 'root', 'hashes'];
 const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testing', 'cli']);
 
 /** What decides about backups follows the rules of the core. */
@@ -113,16 +112,17 @@ test('imports go only downwards', () => {
   deepEqual(upward, []);
 });
 
-test('imports go only downwards within a member too, also those of types', () => {
-  const upward: string[] = [];
-  const rankOf = (path: string) => memberLayers.indexOf(layerOf(path.slice('member/'.length)));
-  for (const file of files.filter((each) => layerOf(each) === 'member' && !isForTests(each))) {
-    if (rankOf(file) < 0) upward.push(`${file}: no such layer`);
-    for (const target of importsOf(file, readFileSync(join(source, file), 'utf8')))
-      if (layerOf(target) === 'member' && rankOf(target) > rankOf(file)) upward.push(`${file} imports ${target}`);
-  }
-  deepEqual(upward, []);
-});
+for (const [layer, folders] of Object.entries({ member: memberLayers, repair: repairLayers }))
+  test(`imports go only downwards within ${layer}/ too, also those of types`, () => {
+    const upward: string[] = [];
+    const rankOf = (path: string) => folders.indexOf(layerOf(path.slice(layer.length + 1)));
+    for (const file of files.filter((each) => layerOf(each) === layer && !isForTests(each))) {
+      if (rankOf(file) < 0) upward.push(`${file}: no such layer`);
+      for (const target of importsOf(file, readFileSync(join(source, file), 'utf8')))
+        if (layerOf(target) === layer && rankOf(target) > rankOf(file)) upward.push(`${file} imports ${target}`);
+    }
+    deepEqual(upward, []);
+  });
 
 test('shipped code imports nothing that is for tests', () => {
   const found = files
@@ -138,14 +138,14 @@ test('shipped code imports nothing that is for tests', () => {
 test('only the server sees all parts of a member at once', () => {
   const sees = (file: string) => /\bAssembledMember\b/.test(readFileSync(join(source, file), 'utf8'));
   const others = files.filter((file) => !isForTests(file) && layerOf(file) !== 'server' && sees(file));
-  deepEqual(others, ['server/assembly.ts']);
+  deepEqual(others, []);
 });
 
 test('outside local/ and the assembly, a component names what it uses of the local member', () => {
   const reachesThrough = /\b(member|localMember)\??\.(node|loop|inbox)\b|\bloop\.(node|logWriter|peerMessages)\b/;
   const takesWhole = /(?<!Pick<\s*)\b(LocalMember|RaftLoop|Inbox)\b/;
   const found = files
-    .filter((file) => !isForTests(file) && !/^member\/(local\/|assembly\.ts)/.test(file))
+    .filter((file) => !isForTests(file) && !/^(member\/local\/|server\/assembly\.ts)/.test(file))
     .flatMap((file) => {
       const text = readFileSync(join(source, file), 'utf8');
       const code = text.replace(/\/\*[\s\S]*?\*\/|\/\/.*$|^import [^;]*;/gm, '');

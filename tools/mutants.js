@@ -22,7 +22,7 @@ import { isLong } from './test/tiers.js';
 /** @import { Outcome } from './mutants/mutated-build.js' */
 /** @typedef {Outcome & { command: string }} Check */
 
-const mutatedFolders = ['member', 'mvcc', 'lease', 'auth', 'apply', 'disk/values'];
+const mutatedFolders = ['member', 'repair', 'mvcc', 'lease', 'auth', 'apply', 'disk/values'];
 /** Their tests cover code of the mutated folders that has no test of its own. */
 const otherFolders = ['server', 'rpc', 'disk/offline', 'sim/regressions', 'sim/etcd-issues'];
 const simulations = [

@@ -22,7 +22,7 @@ import { resolveCopiedRestore } from '../disk/offline/copied-restore.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
 import { replicaOptionErrors, requestTimeoutMsOf } from '../member/config/options.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
-import type { LifecycleLink } from '../member/ports/error-boundary.js';
+import type { LifecycleLink } from '../repair/lifecycle/link.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';

@@ -4,10 +4,10 @@ import { type Io, readFileSize } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { FileCheck } from '../disk/scrub/file-check.js';
 import type { Storage } from '../disk/storage.js';
-import type { LifecycleLink } from '../member/ports/error-boundary.js';
 import type { SnapshotStore } from '../net/peers/peer-deps.js';
 import type { RepairDirectory } from '../repair/damage/directory.js';
 import { decodeIdentity, identityFileIn } from '../repair/damage/identity-file.js';
+import type { LifecycleLink } from '../repair/lifecycle/link.js';
 import type { Server } from '../server/server.js';
 import { adviceFor } from './repair/damage-advice.js';
 import { reportingFileReceiver, reportingReceiver } from './repair/repair-receiver.js';
@@ -19,7 +19,7 @@ export function startStorageTasks(
   link: LifecycleLink | undefined,
   { io = nodeIo, isEmbedded = false } = {},
 ): void {
-  const { options, mode, boundary } = server.assembled;
+  const { options, mode, boundary, repair } = server.assembled;
   const { scrubIntervalMs: intervalMs, autoRepair } = options;
   const directory = link?.directory;
   if (intervalMs > 0)
@@ -27,7 +27,7 @@ export function startStorageTasks(
       intervalMs,
       autoRepair,
       rebuild(path, error) {
-        boundary.report({ kind: 'scrubbed', damage: { cause: 'values', path, error } });
+        repair.report({ kind: 'scrubbed', damage: { cause: 'values', path, error } });
         return directory?.canRepair === true;
       },
       otherFiles: directory === undefined ? [] : [identityCheck(io, directory)],

@@ -17,14 +17,14 @@ import { repairFamilies, repairingPort, stoppedPeerPort } from '../http/repair.j
 import { startingPort } from '../http/starting-port.js';
 import { startupView } from '../http/ui-api/startup-view.js';
 import { requestTimeoutMsOf } from '../member/config/options.js';
-import type { LifecycleLink } from '../member/ports/error-boundary.js';
+import type { Damage } from '../member/ports/damage.js';
 import { AdmissionDecisions } from '../member/proposals/admission.js';
 import { warnOfReportedRemoval } from '../member/state/permanent-stop.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { RepairDirectory } from '../repair/damage/directory.js';
-import type { Damage } from '../repair/damage/status.js';
 import type { StopReason } from '../repair/lifecycle/lifecycle.js';
+import type { LifecycleLink } from '../repair/lifecycle/link.js';
 import type { PeerConnection } from '../repair/rebuild/repair-peers.js';
 import { type MemberStorage, type SupervisedMachine, type SupervisedMember, Supervisor } from '../repair/supervisor.js';
 import type { Server } from '../server/server.js';

@@ -11,7 +11,6 @@ import type { DiskSpace } from '../base/storage/disk-space.js';
 import type { Member } from '../cluster/member.js';
 import { quorumOf } from '../cluster/readiness.js';
 import type { MembershipStore } from '../cluster/store.js';
-import type { Repair } from '../repair/repair.js';
 import type { MemberOptions } from './config/options.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
 import { canCommit, type Survey } from './peers/survey.js';
@@ -48,7 +47,7 @@ export interface FullDiskExitDeps {
   readonly members: Pick<MembershipStore, 'list'>;
   readonly values: { readonly space?: DiskSpace | undefined };
   readonly resources: Pick<ResourceMonitor, 'canOthersCommit'>;
-  readonly repair: Pick<Repair, 'survey' | 'isActive'>;
+  readonly repair: { readonly isActive: boolean; survey(done: (survey: Survey) => void): void };
   readonly transfer: Pick<LeaderTransfer, 'beforeStop'>;
   readonly boundary: Pick<ErrorBoundary, 'report' | 'run'>;
 }

@@ -4,9 +4,10 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/text/json.js';
+import { reportJson } from '../repair/report.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
-import { reportJson, type SurveyDeps, surveyPeers } from './peers/survey.js';
+import { type SurveyDeps, surveyPeers } from './peers/survey.js';
 import { backgroundContext } from './ports/member-api.js';
 
 function clusterOf(options = {}) {

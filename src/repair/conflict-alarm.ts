@@ -7,10 +7,10 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { idToHex, type MemberId } from '../base/ids.js';
 import { InternalRaftRequestSchema } from '../gen/etcdserverpb/raft_internal_pb.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
-import type { Survey } from '../member/peers/survey.js';
 import { newMessage } from '../raft/message.js';
 import { entryType, messageType } from '../wire/raftpb/types.js';
 import type { Conflict } from './damage/history.js';
+import type { HistorySurvey } from './history/history-survey.js';
 import type { RebuildDeps } from './rebuild/rebuild.js';
 
 const warnIntervalMs = 30_000;
@@ -58,7 +58,7 @@ export class ConflictAlarm {
     this.#isStopped = true;
   }
 
-  #onSurvey(survey: Survey): void {
+  #onSurvey(survey: HistorySurvey): void {
     const { log, report } = this.#deps;
     const results = [...survey.values()];
     if (results.some(({ state, history }) => state.kind === 'intact' && state.isLeader && history === 'same')) {

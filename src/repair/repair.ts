@@ -14,15 +14,8 @@ import type { Inbox } from '../member/local/inbox.js';
 import type { LocalMember } from '../member/local/local-member.js';
 import type { RaftLoop } from '../member/local/raft-loop.js';
 import type { LogWriter } from '../member/log/log-writer.js';
-import {
-  parseReport,
-  type RepairReport,
-  reportJson,
-  type Survey,
-  surveyPeers,
-  withPressure,
-} from '../member/peers/survey.js';
-import type { ErrorBoundary, LifecycleLink } from '../member/ports/error-boundary.js';
+import { parseReport, type Survey, surveyPeers, withPressure } from '../member/peers/survey.js';
+import type { ErrorBoundary } from '../member/ports/error-boundary.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { ResourceMonitor } from '../member/resources/resource-monitor.js';
@@ -34,11 +27,14 @@ import { newMessage } from '../raft/message.js';
 import type { RawNode } from '../raft/raw-node.js';
 import { messageType } from '../wire/raftpb/types.js';
 import type { RepairDirectory } from './damage/directory.js';
-import { compareHistory, type HistoryMark } from './damage/history.js';
+import { type Conflict, compareHistory, type HistoryMark } from './damage/history.js';
 import type { RepairStatus } from './damage/status.js';
 import { HistoryGuard, type HistoryGuardDeps, localHistory } from './history/history-guard.js';
+import type { LifecycleEvent } from './lifecycle/lifecycle.js';
+import type { LifecycleLink } from './lifecycle/link.js';
 import { isSafeToHalt } from './rebuild/plan.js';
 import { type RevisionRange, type Revisions, readRevisions } from './rebuild/revisions.js';
+import { type RepairReport, reportJson } from './report.js';
 
 const surveyTimeoutMs = 2000;
 /** Ticks before missing entries count as lost. Ignores a stray heartbeat, but a longer wait would risk the quorum. */
@@ -84,8 +80,9 @@ export class Repair {
     this.directory = directory;
     boundary.listeners.add(() => this.#abandon());
     const hadHashMismatch = () => this.hadHashMismatch;
+    const onConflict = (conflict: Conflict) => this.report({ kind: 'conflict', conflict });
     const guardDeps = { member, inbox, node, store, mode, world, boundary, log, directory, hadHashMismatch };
-    if (link !== undefined) inbox.historyGuard = new HistoryGuard({ ...guardDeps, lastDroppedRequest });
+    if (link !== undefined) inbox.historyGuard = new HistoryGuard({ ...guardDeps, lastDroppedRequest, onConflict });
     this.catchUp();
   }
 
@@ -113,6 +110,11 @@ export class Repair {
     return current?.state === 'starting' && current.isSuspect === true;
   }
 
+  /** Passes an event to the lifecycle, unless the server has halted. */
+  report(event: LifecycleEvent): void {
+    if (this.#deps.mode.current !== 'halted') this.#deps.link?.report(event);
+  }
+
   /** Enters the catch-up phase. The member abstains if the repair state requires it, or after a hash mismatch. */
   catchUp(): void {
     const progress = this.directory?.progress;
@@ -138,11 +140,11 @@ export class Repair {
     const hasPendingSnapshot = this.#deps.node.raft.log.unstable.snapshot !== undefined;
     // The member may have halted while it waited for the hashes of its peers.
     if (isConfirmed && !hasPendingSnapshot && this.#deps.mode.current !== 'halted') this.directory?.recordCopy(false);
-    this.#deps.boundary.report({ kind: 'hashMatched' });
+    this.report({ kind: 'hashMatched' });
   }
 
   onHashMismatch(error: string): void {
-    this.#deps.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
+    this.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
   /** Asks the other members for their state. An in-memory member has nothing to repair, and sends no requests. */
@@ -183,8 +185,7 @@ export class Repair {
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;
     this.survey((survey) => {
       this.#nextSurveyMs = member.nowMs() + this.#options.electionMs;
-      if (isSafeToHalt({ own: member.memberId, members: members.list(), survey }))
-        this.#deps.boundary.report({ kind: 'safeToHalt' });
+      if (isSafeToHalt({ own: member.memberId, members: members.list(), survey })) this.report({ kind: 'safeToHalt' });
     });
   }
 
@@ -246,7 +247,7 @@ export class Repair {
     else if (node.silentTicks <= 1) this.#missingTicks++;
     if (!directory.abstains && this.#missingTicks >= missingTicksMax) {
       const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
-      this.#deps.boundary.report({
+      this.report({
         kind: 'entriesLost',
         damage: { cause: 'log', path: directory.options.logFolder, error },
       });

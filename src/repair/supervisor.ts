@@ -5,13 +5,13 @@
 
 import { check } from '../base/check.js';
 import type { Logger } from '../base/logger.js';
-import { type RepairReport, stoppedReport } from '../member/peers/survey.js';
-import type { ErrorBoundary, LifecycleLink } from '../member/ports/error-boundary.js';
+import type { Damage } from '../member/ports/damage.js';
+import type { ErrorBoundary } from '../member/ports/error-boundary.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Message } from '../wire/raftpb/types.js';
 import { ConflictAlarm } from './conflict-alarm.js';
 import type { RepairDirectory } from './damage/directory.js';
-import { type Damage, type RepairStatus, waitingStatus } from './damage/status.js';
+import { type RepairStatus, waitingStatus } from './damage/status.js';
 import {
   type Effect,
   firstTransition,
@@ -22,12 +22,14 @@ import {
   type Transition,
   transition,
 } from './lifecycle/lifecycle.js';
+import type { LifecycleLink } from './lifecycle/link.js';
 import { type Examination, examine, type OfflineFiles } from './rebuild/examination.js';
 import type { planRepair } from './rebuild/plan.js';
 import { Rebuild } from './rebuild/rebuild.js';
 import { type PeerConnection, RepairPeers } from './rebuild/repair-peers.js';
 import type { RevisionRange, Revisions } from './rebuild/revisions.js';
 import type { Repair } from './repair.js';
+import { type RepairReport, stoppedReport } from './report.js';
 
 export interface SupervisedMember {
   readonly mode: Mode;

@@ -35,7 +35,7 @@ import { Downgrades } from '../member/membership/downgrades.js';
 import { Reconfiguration } from '../member/membership/reconfiguration.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import { timedDump } from '../member/ports/database-dump.js';
-import { ErrorBoundary, type LifecycleLink } from '../member/ports/error-boundary.js';
+import { ErrorBoundary } from '../member/ports/error-boundary.js';
 import { Mode } from '../member/ports/mode.js';
 import type { Peers } from '../member/ports/peers.js';
 import type { World } from '../member/ports/world.js';
@@ -56,6 +56,7 @@ import { StorageVersion } from '../member/state/storage-version.js';
 import { ClockCheck } from '../member/time/clock-check.js';
 import { ConfirmingRead } from '../member/time/confirming-read.js';
 import { WatchHub } from '../mvcc/watch/hub.js';
+import type { LifecycleLink } from '../repair/lifecycle/link.js';
 import { Repair } from '../repair/repair.js';
 
 /** All components of a member. Only `server/` uses the entire set. Other code gets just the ones it needs. */

@@ -34,7 +34,7 @@ export const unitTests = rule(
 export const rules = [
   rule(
     'every request or start passes through it',
-    'src/base/ src/gen/ src/wire/ src/formats/ src/apply/ src/member/ src/server/ src/host/ src/cli/* src/cli/server/ proto/ bin/',
+    'src/base/ src/gen/ src/wire/ src/formats/ src/apply/ src/member/ src/repair/ src/server/ src/host/ src/cli/* src/cli/server/ proto/ bin/',
     '*',
   ),
   rule(

@@ -30,7 +30,7 @@ export const filesWithManySeeds = testFiles(`
 
 /** The folders of the core. Those in one row run much of the same code. */
 export const coreFolders = [
-  ['member', 'server'],
+  ['member', 'repair', 'server'],
   ['rpc', 'http', 'apply', 'auth', 'cluster', 'lease', 'quotas', 'v2'],
   ['mvcc', 'raft', 'wire', 'formats', 'base', 'diagnosis', 'kubernetes'],
 ];

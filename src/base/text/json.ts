@@ -77,3 +77,15 @@ function withQuotedIntegers(text: string): string {
 /** A field of parsed JSON. Undefined if `json` is not an object. */
 export const fieldOf = (json: unknown, name: string): unknown =>
   typeof json === 'object' && json !== null ? Reflect.get(json, name) : undefined;
+
+/** A string field of parsed JSON. Empty if it is missing or has another type. */
+export function stringField(json: unknown, name: string): string {
+  const value = fieldOf(json, name);
+  return typeof value === 'string' ? value : '';
+}
+
+/** A field of parsed JSON that holds a non-negative safe integer. 0 if it holds anything else. */
+export function countField(json: unknown, name: string): number {
+  const value = fieldOf(json, name);
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : 0;
+}

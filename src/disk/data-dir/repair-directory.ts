@@ -2,9 +2,9 @@
 import { join, resolve } from 'node:path';
 import type { Logger } from '../../base/logger.js';
 import { segmentBytes } from '../../formats/wal/format.js';
+import type { Damage } from '../../member/ports/damage.js';
 import { RepairDirectory, rejectIncomplete } from '../../repair/damage/directory.js';
 import { identityFileIn, removeIdentity } from '../../repair/damage/identity-file.js';
-import type { Damage } from '../../repair/damage/status.js';
 import { isUnreadable } from '../../repair/rebuild/examination.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';

@@ -5,8 +5,8 @@ import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../ba
 import { isBug } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
+import type { Damage } from '../../member/ports/damage.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
-import type { Damage } from '../../repair/damage/status.js';
 import type { DamagedBlock, ExaminedValues } from '../../repair/rebuild/examination.js';
 import {
   compareRevisions,

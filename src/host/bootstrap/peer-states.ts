@@ -6,7 +6,7 @@
  */
 import { errorText } from '../../base/error-text.js';
 import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/ids.js';
-import { parseJson } from '../../base/text/json.js';
+import { countField, parseJson } from '../../base/text/json.js';
 import type { Caller, PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import type { PeerReport, StoredStart } from '../../cluster/stored-start.js';
@@ -18,7 +18,6 @@ import { hashKvPath } from '../../member/peers/peer-hashes.js';
 import { repairPath } from '../../member/peers/survey.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { parseCluster } from '../../net/running-cluster.js';
-import { countField } from '../../repair/damage/status.js';
 
 /** Marks a member without data. The value is the ID of the cluster that the member would create, or `none`. */
 const emptyHeader = 'x-quorate-empty-member';

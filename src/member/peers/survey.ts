@@ -1,73 +1,15 @@
 /** Surveys: members fetch each other's state from `/quorate/repair` on the peer port. */
 
-import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
-import { fieldOf, type JsonOut, jsonText } from '../../base/text/json.js';
-import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { countField, fieldOf } from '../../base/text/json.js';
+import { type Member, membersOfJson } from '../../cluster/member.js';
 import { isHealthy } from '../../diagnosis/membership.js';
 import { parseRepair } from '../../diagnosis/repair.js';
 import type { WalMetadata } from '../../formats/wal/records.js';
-import { type HistoryMark, type HistoryMatch, historyMatches } from '../../repair/damage/history.js';
-import type { StoredIdentity } from '../../repair/damage/identity-file.js';
-import { countField, type RepairStatus, repairOf } from '../../repair/damage/status.js';
 import { fanOut, getRequest, jsonOf, type Peers } from '../ports/peers.js';
 import { isFull, type SpaceStatus } from '../resources/pressure.js';
 
 export const repairPath = '/quorate/repair';
-/** A request header with a `HistoryMark` in JSON. The report then says whether the member has that history. */
-export const historyHeader = 'x-quorate-history';
-
-/** The state that a member reports about itself. */
-export interface RepairReport extends WalMetadata {
-  readonly enabled: boolean;
-  /** Both are 0 while raft does not run. */
-  readonly applied: number;
-  readonly revision: number;
-  readonly hasLeader: boolean;
-  readonly isLeader: boolean;
-  readonly members: readonly Member[];
-  readonly repair: RepairStatus | undefined;
-  /** See `StoredIdentity`. */
-  readonly isCopy: boolean;
-  /** The member is serving, but has detected damage in its value files. */
-  readonly hasLatentDamage: boolean;
-  /** Whether a CORRUPT alarm is active. */
-  readonly isCorrupt: boolean;
-  /** The member has lost its v2 store, which hash checks cannot detect. */
-  readonly lacksV2?: boolean;
-  /** Its disk is full or has stalled, so that it cannot store entries. */
-  readonly isStalled?: boolean;
-  /** Its memory or its disk is full. */
-  readonly isFull?: boolean;
-  /** An operator has drained it, so it should not lead. */
-  readonly isDrained?: boolean;
-  /** The member is still catching up after startup, or installing a snapshot. The data may yet overflow its disk. */
-  readonly isStarting?: boolean;
-  /** On a leader, the followers that need a snapshot. */
-  readonly needingSnapshot?: readonly MemberId[];
-  /** The members that it is connected to. */
-  readonly connected?: readonly MemberId[];
-  /** Its `--max-learners`. */
-  readonly learnersMax?: number;
-  readonly history?: HistoryMatch;
-  readonly mayBeIntact?: boolean;
-}
-
-export function stoppedReport(identity: StoredIdentity | undefined): RepairReport {
-  const { memberId = noMember, clusterId = 0n as ClusterId, isCopy = false } = identity ?? {};
-  const raft = { applied: 0, revision: 0, hasLeader: false, isLeader: false, members: [], isCorrupt: false };
-  return { memberId, clusterId, enabled: true, ...raft, isCopy, hasLatentDamage: false, repair: undefined };
-}
-
-export function reportJson(report: RepairReport): JsonOut {
-  const { memberId, clusterId, members, repair, needingSnapshot = [], connected = [] } = report;
-  const ids = {
-    memberId: idToHex(memberId),
-    clusterId: idToHex(clusterId),
-    needingSnapshot: needingSnapshot.map(idToHex),
-    connected: connected.map(idToHex),
-  };
-  return { ...report, ...ids, members: members.map(memberJson), repair: repair ?? null, offersRevisions: true };
-}
 
 /** What a peer can do for a damaged member. */
 export type PeerState =
@@ -83,7 +25,6 @@ export interface SurveyResult {
   readonly state: PeerState;
   /** The members as the peer knows them. Undefined if it may be far behind. */
   readonly members?: readonly Member[] | undefined;
-  readonly history?: HistoryMatch | undefined;
   /** The peer has halted only because of read errors, so its data may be intact. */
   readonly mayBeIntact?: boolean;
   /** The peer votes and stores entries, so it counts toward a quorum. */
@@ -124,7 +65,7 @@ export interface SurveyDeps {
   readonly peers: Pick<Peers, 'request'>;
   readonly own: WalMetadata;
   readonly timeoutMs: number;
-  readonly mark?: HistoryMark;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 export function surveyPeers(deps: SurveyDeps, members: readonly Member[], done: (survey: Survey) => void): void {
@@ -132,12 +73,19 @@ export function surveyPeers(deps: SurveyDeps, members: readonly Member[], done: 
   fanOut<MemberId, SurveyResult>(others, (id, onResult) => surveyPeer(deps, id, onResult), done);
 }
 
-export function surveyPeer(deps: SurveyDeps, id: MemberId, done: (found: SurveyResult) => void): void {
-  const { peers, own, timeoutMs, mark } = deps;
-  const headers = mark === undefined ? {} : { [historyHeader]: jsonText(mark) };
+/** `done` also receives the parsed JSON of the peer's report, if the expected member sent one. */
+export function surveyPeer(
+  deps: SurveyDeps,
+  id: MemberId,
+  done: (found: SurveyResult, report?: unknown) => void,
+): void {
+  const { peers, own, timeoutMs, headers = {} } = deps;
   peers.request(id, { ...getRequest(repairPath, timeoutMs), headers }, (response) => {
-    if (response?.status !== 404)
-      return done(parseReport(jsonOf(response), { clusterId: own.clusterId, memberId: id }));
+    if (response?.status !== 404) {
+      const report = jsonOf(response);
+      const found = parseReport(report, { clusterId: own.clusterId, memberId: id });
+      return done(found, found === unresponsive ? undefined : report);
+    }
     peers.request(id, getRequest('/members', timeoutMs), (listed) => {
       const members = membersOfJson(jsonOf(listed));
       // Another cluster may have taken over the address.
@@ -151,7 +99,9 @@ export function parseReport(json: unknown, { memberId, clusterId }: WalMetadata)
   if (fieldOf(json, 'memberId') !== idToHex(memberId) || fieldOf(json, 'clusterId') !== idToHex(clusterId))
     return unresponsive;
   const flag = (name: string) => fieldOf(json, name) === true;
-  const { phase = 'done', votes = true } = repairOf(json) ?? {};
+  const repair = parseRepair(json);
+  const phase = repair?.phase ?? 'done';
+  const votes = fieldOf(fieldOf(json, 'repair'), 'votes') !== false;
   const position = { applied: countField(json, 'applied'), revision: countField(json, 'revision') };
   const needingSnapshot = fieldOf(json, 'needingSnapshot');
   const connected = fieldOf(json, 'connected');
@@ -161,8 +111,7 @@ export function parseReport(json: unknown, { memberId, clusterId }: WalMetadata)
       ? { kind: 'intact', ...position, isLeader: flag('isLeader') }
       : { kind: 'repairing', hasLog: votes },
     members: phase === 'done' ? membersOfJson(fieldOf(json, 'members')) : undefined,
-    history: historyMatches.find((each) => each === fieldOf(json, 'history')),
-    isHealthy: isHealthy({ responds: true, repair: parseRepair(json) }) && !flag('isStalled'),
+    isHealthy: isHealthy({ responds: true, repair }) && !flag('isStalled'),
     isStarting: flag('isStarting'),
     isFull: flag('isFull'),
     isDrained: flag('isDrained'),

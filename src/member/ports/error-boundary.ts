@@ -5,29 +5,33 @@
  * Invariant: a halted server runs no more code, because its memory may hold a partly applied entry.
  */
 
-import type { RepairDirectory } from '../../repair/damage/directory.js';
-import type { Damage } from '../../repair/damage/status.js';
-import type { Lifecycle, LifecycleEvent } from '../../repair/lifecycle/lifecycle.js';
+import type { Damage } from './damage.js';
 import type { Mode } from './mode.js';
 
-/** The interface through which a server reads the lifecycle state and reports events. */
-export interface LifecycleLink {
-  readonly lifecycle: Lifecycle;
-  /** Undefined for a member in memory. */
-  readonly directory: RepairDirectory | undefined;
+/** The events of the lifecycle that come from a member's ordinary work. */
+export type MemberEvent =
+  | { readonly kind: 'published' }
+  | { readonly kind: 'damaged'; readonly damage: Damage }
+  | { readonly kind: 'diskFull'; readonly path: string }
+  | {
+      readonly kind: 'end';
+      readonly reason: { readonly kind: 'removed' } | { readonly kind: 'failed'; readonly cause: unknown };
+    };
+
+export interface LifecycleReporter {
   /** Returns the damage that an exception reports, or undefined for any other error. */
   damageOf(cause: unknown): Damage | undefined;
-  report(event: LifecycleEvent): void;
+  report(event: MemberEvent): void;
 }
 
 export class ErrorBoundary {
   /** Called in order when the server halts. The member abandons its work, and requests in flight are rejected. */
   readonly listeners = new Set<() => void>();
   readonly #mode: Mode;
-  readonly #link: LifecycleLink | undefined;
+  readonly #link: LifecycleReporter | undefined;
 
   /** Without `link`, every exception propagates. */
-  constructor(mode: Mode, link: LifecycleLink | undefined) {
+  constructor(mode: Mode, link: LifecycleReporter | undefined) {
     this.#mode = mode;
     this.#link = link;
   }
@@ -51,7 +55,7 @@ export class ErrorBoundary {
     this.halt();
   }
 
-  report(event: LifecycleEvent): void {
+  report(event: MemberEvent): void {
     if (this.#mode.current !== 'halted') this.#link?.report(event);
   }
 

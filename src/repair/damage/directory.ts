@@ -17,6 +17,7 @@ import { type Disk, DiskFailure } from '../../formats/wal/disk.js';
 import { walExists } from '../../formats/wal/open.js';
 import type { WalMetadata } from '../../formats/wal/records.js';
 import { isFromBackup, type RecoveredLog } from '../../member/log/recovered-log.js';
+import type { Damage } from '../../member/ports/damage.js';
 import type { HardState } from '../../wire/raftpb/types.js';
 import type { Conflict } from './history.js';
 import { readIdentity, removeIdentity, type StoredIdentity, writeIdentity } from './identity-file.js';
@@ -34,7 +35,6 @@ import {
   quarantineIn,
   replaceFiles,
 } from './quarantine.js';
-import type { Damage } from './status.js';
 
 export interface RepairDirectoryOptions extends MemberFiles, Clocks {
   /** `--auto-repair`. Even if off, votes are recorded, and an abstaining member catches up before it votes. */

@@ -5,10 +5,10 @@
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
+import { countField } from '../../base/text/json.js';
 import type { DroppedRequest } from '../../formats/wal/replay.js';
 import type { RaftLog } from '../../raft/raft-log.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
-import { countField } from './status.js';
 
 const scanEntriesMax = 64;
 

@@ -13,12 +13,11 @@
 
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { type ClusterId, idFromHex, idToHex, type MemberId } from '../../base/ids.js';
-import { fieldOf } from '../../base/text/json.js';
+import { countField, fieldOf, stringField } from '../../base/text/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { type Disk, DiskFailure } from '../../formats/wal/disk.js';
 import { sectorBytes } from '../../formats/wal/format.js';
 import { decodeLine, encodeLine, readSmallFile } from './checksummed-line.js';
-import { countField, stringField } from './status.js';
 
 export interface StoredIdentity {
   readonly memberId: MemberId;

@@ -3,11 +3,12 @@
  * `member/conflict` while the member's history conflicts with a peer's.
  */
 
-import { fieldOf } from '../../base/text/json.js';
+import { countField, fieldOf, stringField } from '../../base/text/json.js';
 import type { Disk } from '../../formats/wal/disk.js';
+import type { Damage } from '../../member/ports/damage.js';
 import { decodeLine, encodeLine, readSmallFile } from './checksummed-line.js';
 import { type Conflict, parseHistoryMark } from './history.js';
-import { countField, type Damage, parseDamage, stringField } from './status.js';
+import { parseDamage } from './status.js';
 
 const quarantineStages = ['none', 'begun', 'done'] as const;
 

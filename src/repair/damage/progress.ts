@@ -3,14 +3,8 @@
 import { exponentialMs } from '../../base/backoff.js';
 import type { Logger } from '../../base/logger.js';
 import { printDuration } from '../../base/text/go-text.js';
-import {
-  type Damage,
-  noSpaceFailure,
-  type RepairCause,
-  type RepairPhase,
-  type RepairStatus,
-  waitingStatus,
-} from './status.js';
+import type { Damage, RepairCause } from '../../member/ports/damage.js';
+import { noSpaceFailure, type RepairPhase, type RepairStatus, waitingStatus } from './status.js';
 
 /** A repair counts as repeated if the member has served for less than this since the last one. */
 const repeatWindowMs = 60_000;

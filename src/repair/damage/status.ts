@@ -1,22 +1,6 @@
 /** What was damaged, and how far its repair has come. `docs/how-to/repair.md` describes the phases. */
-import { fieldOf } from '../../base/text/json.js';
-
-/**
- * `values`: a value file or the catalog. `log`: a segment of the log, or entries that the member has acknowledged are
- * missing. `hash`: the files are intact, but the data differs from that of a majority.
- */
-export const repairCauses = ['values', 'log', 'hash'] as const;
-export type RepairCause = (typeof repairCauses)[number];
-
-export type Damage = {
-  readonly cause: RepairCause;
-  /** Empty if no single file is damaged. */
-  readonly path: string;
-  /** What is wrong and where, in one line. */
-  readonly error: string;
-  /** True for an I/O error, where the stored bytes may still be intact. */
-  readonly isReadError?: boolean;
-};
+import { countField, fieldOf, stringField } from '../../base/text/json.js';
+import { type Damage, repairCauses } from '../../member/ports/damage.js';
 
 export const repairPhases = ['waiting', 'receiving', 'loading', 'catching-up', 'done'] as const;
 export type RepairPhase = (typeof repairPhases)[number];
@@ -47,16 +31,6 @@ export type RepairStatus = Damage & {
 export function waitingStatus({ cause, path, error }: Damage, votes: boolean): RepairStatus {
   const none = { detail: '', failure: '', freeBytes: 0, receivedBytes: 0, beganAtMs: 0, endedAtMs: 0, setAside: '' };
   return { cause, path, error, phase: 'waiting', votes, ...none };
-}
-
-export function stringField(json: unknown, name: string): string {
-  const value = fieldOf(json, name);
-  return typeof value === 'string' ? value : '';
-}
-
-export function countField(json: unknown, name: string): number {
-  const value = fieldOf(json, name);
-  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : 0;
 }
 
 export function parseDamage(json: unknown): Damage | undefined {

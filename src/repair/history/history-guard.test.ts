@@ -43,10 +43,8 @@ function guarded() {
         request: (_id, _request, respond) => void questions.push(respond),
       },
     },
-    boundary: {
-      run: (act: () => void) => act(),
-      report: ({ kind }: { kind: string }) => outcomes.push(kind),
-    } as never,
+    boundary: { run: (act) => act() },
+    onConflict: () => void outcomes.push('conflict'),
     log: { warn: () => outcomes.push('warned') } as never,
     directory: { recordCopy() {} } as never,
     hadHashMismatch: () => false,

@@ -12,7 +12,6 @@ import type { Logger } from '../../base/logger.js';
 import type { DroppedRequest } from '../../formats/wal/replay.js';
 import type { Inbox } from '../../member/local/inbox.js';
 import type { LocalMember } from '../../member/local/local-member.js';
-import { surveyPeer } from '../../member/peers/survey.js';
 import type { ErrorBoundary } from '../../member/ports/error-boundary.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { World } from '../../member/ports/world.js';
@@ -20,8 +19,10 @@ import type { Store } from '../../mvcc/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { RepairDirectory } from '../damage/directory.js';
+import type { Conflict } from '../damage/history.js';
 import { findContradiction, type HistoryMark, historyMarkOf, type LocalHistory } from '../damage/history.js';
 import { AppendGate } from './append-gate.js';
+import { surveyHistory } from './history-survey.js';
 import { contradictedRevision } from './snapshot-history.js';
 
 const timeoutMs = 2000;
@@ -36,11 +37,12 @@ export interface HistoryGuardDeps {
   readonly mode: Mode;
   readonly log: Logger;
   readonly world: Pick<World, 'send' | 'peers' | 'sampleReceived' | 'hasReceived'>;
-  readonly boundary: ErrorBoundary;
+  readonly boundary: Pick<ErrorBoundary, 'run'>;
   readonly directory: RepairDirectory | undefined;
   readonly lastDroppedRequest?: DroppedRequest | undefined;
   /** Whether this member's hash differed from a quorum's. If so, its values are not used in history checks. */
   hadHashMismatch(): boolean;
+  onConflict(conflict: Conflict): void;
 }
 
 export function localHistory(deps: Pick<HistoryGuardDeps, 'member' | 'node' | 'store' | 'mode'>): LocalHistory {
@@ -174,7 +176,7 @@ export class HistoryGuard {
     check.isInFlight = true;
     const send: typeof world.peers.request = (id, request, onResponse) =>
       world.peers.request(id, { ...request, triesAnnouncedUrls: true }, onResponse);
-    surveyPeer({ peers: { request: send }, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
+    surveyHistory({ peers: { request: send }, own: member, timeoutMs, mark }, leader, ({ state, history }) => {
       if (history === 'conflict')
         return this.#report(`leader ${idToHex(leader)} lacks what this member has committed`, mark);
       check.isInFlight = false;
@@ -219,6 +221,6 @@ export class HistoryGuard {
   }
 
   #report(error: string, mark: HistoryMark): void {
-    this.#deps.boundary.report({ kind: 'conflict', conflict: { error, mark } });
+    this.#deps.onConflict({ error, mark });
   }
 }

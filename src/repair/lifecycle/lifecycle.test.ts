@@ -1,8 +1,8 @@
 // Proves: files are rebuilt only after damage is proven, and no verdict outlasts the evidence against it.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Damage } from '../../member/ports/damage.js';
 import { parseHistoryMark } from '../damage/history.js';
-import type { Damage } from '../damage/status.js';
 import {
   firstTransition,
   type LifecycleEvent,

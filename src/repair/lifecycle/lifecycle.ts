@@ -24,8 +24,8 @@
  */
 
 import { exponentialMs } from '../../base/backoff.js';
+import type { Damage } from '../../member/ports/damage.js';
 import type { Conflict } from '../damage/history.js';
-import type { Damage } from '../damage/status.js';
 
 /** Damage is proven when this many reads in a row have found it. */
 const confirmingReads = 3;

@@ -4,8 +4,8 @@ import { equalBytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { fetchPeerHashes } from '../../member/peers/peer-hashes.js';
-import type { Survey } from '../../member/peers/survey.js';
 import type { HistoryMark } from '../damage/history.js';
+import type { HistorySurvey } from '../history/history-survey.js';
 import type { ExaminedValues } from './examination.js';
 import type { Agreement } from './plan.js';
 import type { RepairPeers } from './repair-peers.js';
@@ -14,7 +14,7 @@ import { compareRevisions, type FetchRevisions, type Row, successorOf } from './
 /** Asks peers for their hashes at one revision. Returns only the hashes that are comparable. */
 export function gatherHashes(
   repairPeers: RepairPeers,
-  survey: Survey,
+  survey: HistorySurvey,
   { ids, mark }: { readonly ids: readonly MemberId[]; readonly mark: HistoryMark },
   done: (hashes: ReadonlyMap<MemberId, number>) => void,
 ): void {

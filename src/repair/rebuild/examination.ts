@@ -6,10 +6,10 @@ import { type Disk, DiskFailure } from '../../formats/wal/disk.js';
 import { damageAdvice, type OpenedWal, type OpenOptions, openWalAt } from '../../formats/wal/open.js';
 import type { PayloadLimits } from '../../formats/wal/replay.js';
 import { SnapDirectory } from '../../formats/wal/snap-directory.js';
+import type { Damage } from '../../member/ports/damage.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { type HistoryMark, lastRequestOf, valueSumOf } from '../damage/history.js';
 import { type MemberFiles, snapFolderIn } from '../damage/quarantine.js';
-import type { Damage } from '../damage/status.js';
 import type { RevisionRange, Revisions, Row } from './revisions.js';
 
 const payloadBytesMax = 8 << 20;

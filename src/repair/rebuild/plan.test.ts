@@ -3,13 +3,13 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { type MemberId, noMember } from '../../base/ids.js';
-import type { SurveyResult } from '../../member/peers/survey.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
+import type { HistoryResult } from '../history/history-survey.js';
 import { type Agreement, chooseBlock, isSafeToHalt, type PlanInputs, planRepair } from './plan.js';
 import { logAfter } from './rebuild.js';
 
 const idOf = (number: number) => BigInt(number) as MemberId;
-type Peer = SurveyResult & { hash?: number; agreement?: Agreement; isLearner?: boolean };
+type Peer = HistoryResult & { hash?: number; agreement?: Agreement; isLearner?: boolean };
 const position = { kind: 'intact', applied: 100, revision: 9, isLeader: false } as const;
 const intact: Peer = { state: position, offersRevisions: true, isHealthy: true, hash: 7, agreement: 'agrees' };
 const leader: Peer = { ...intact, state: { ...position, isLeader: true } };

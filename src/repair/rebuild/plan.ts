@@ -10,8 +10,9 @@ import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { compareHashes } from '../../diagnosis/hash-comparison.js';
-import { canCommit, type Survey, type SurveyResult } from '../../member/peers/survey.js';
+import { canCommit } from '../../member/peers/survey.js';
 import type { HistoryMatch } from '../damage/history.js';
+import type { HistoryResult, HistorySurvey } from '../history/history-survey.js';
 import type { BlockCandidate } from './examination.js';
 
 /**
@@ -31,7 +32,7 @@ export interface Evidence {
 export interface PlanInputs extends Evidence {
   readonly own: MemberId;
   readonly members: readonly Member[];
-  readonly survey: Survey;
+  readonly survey: HistorySurvey;
   /** The index of the snapshot at which the member's log begins. Undefined if the log is damaged. */
   readonly logStartIndex: number | undefined;
   /** The applied index at the value store's last commit. 0 if that is unknown. */
@@ -54,7 +55,7 @@ export type RepairPlan =
   | { readonly kind: 'startOver'; readonly isRedundant: boolean }
   | { readonly kind: 'wait' | 'conflict'; readonly reason: string };
 
-type Peer = Member & SurveyResult;
+type Peer = Member & HistoryResult;
 type Verified = { readonly kind: 'verified'; readonly peers: readonly Peer[]; readonly isRedundant: boolean };
 
 /** Each block costs a request and a sync. With more damage, fetching a full database is faster. */
@@ -63,7 +64,7 @@ const rewriteBlocksMax = 1024;
 const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
 const voterCount = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
 const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind === 'etcd';
-const isLeader = ({ state }: SurveyResult) => state.kind === 'intact' && state.isLeader;
+const isLeader = ({ state }: HistoryResult) => state.kind === 'intact' && state.isLeader;
 const wait = (reason: string): RepairPlan => ({ kind: 'wait', reason });
 
 /** Returns the peers to use. Omits learners, which may be distant or lag, if a quorum of voters can help. */

@@ -8,12 +8,14 @@ import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { type Logger, silentLogger } from '../../base/logger.js';
 import type { OpenedWal } from '../../formats/wal/open.js';
 import { SnapDirectory } from '../../formats/wal/snap-directory.js';
-import { repairPath, type Survey } from '../../member/peers/survey.js';
+import { repairPath } from '../../member/peers/survey.js';
+import type { Damage } from '../../member/ports/damage.js';
 import { fanOut } from '../../member/ports/peers.js';
 import { type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
 import type { RepairDirectory, Replacement } from '../damage/directory.js';
 import { type NewLog, snapFolderIn } from '../damage/quarantine.js';
-import { type Damage, noSpaceFailure } from '../damage/status.js';
+import { noSpaceFailure } from '../damage/status.js';
+import type { HistorySurvey } from '../history/history-survey.js';
 import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
 import { type BlockCandidate, type DamagedBlock, type Examination, examine, type OfflineFiles } from './examination.js';
@@ -54,7 +56,7 @@ export class Rebuild {
   /** Undefined if the log is damaged. */
   readonly #wal: OpenedWal | undefined;
   readonly #blocks: Set<DamagedBlock>;
-  #survey: Survey = new Map();
+  #survey: HistorySurvey = new Map();
   #round: Round | undefined;
   #isStopped = false;
   #nextSurveyMs = 0;
@@ -104,7 +106,7 @@ export class Rebuild {
     return this.#deps.directory.options.nowMs();
   }
 
-  #onSurvey(survey: Survey): void {
+  #onSurvey(survey: HistorySurvey): void {
     this.#survey = survey;
     // A learner verifies nothing, and one that keeps reconnecting must not restart the gathering.
     const voters = this.#deps.repairPeers.members.filter(({ isLearner }) => !isLearner);

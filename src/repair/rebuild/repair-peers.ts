@@ -1,10 +1,10 @@
 /** Tracks a halted member's peers. Adopts the member list that they report, because the local one may be stale. */
 import type { MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
-import { type Survey, type SurveyResult, surveyPeers } from '../../member/peers/survey.js';
 import type { World } from '../../member/ports/world.js';
 import type { HistoryMark } from '../damage/history.js';
 import type { StoredIdentity } from '../damage/identity-file.js';
+import { type HistoryResult, type HistorySurvey, surveyHistories } from '../history/history-survey.js';
 
 export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'request'> & Pick<World, 'send'>;
 
@@ -22,9 +22,9 @@ export class RepairPeers {
     this.#setMembers(identity.members);
   }
 
-  survey(mark: HistoryMark, done: (survey: Survey) => void): void {
+  survey(mark: HistoryMark, done: (survey: HistorySurvey) => void): void {
     const { connection, identity, electionMs } = this;
-    surveyPeers(
+    surveyHistories(
       { peers: connection, own: identity, timeoutMs: Math.max(electionMs, 1000), mark },
       this.members,
       (survey) => {
@@ -52,8 +52,8 @@ export class RepairPeers {
 }
 
 /** The result of the peer that has applied most, among those that list this member and at least one other. */
-function newestResult(survey: Survey, own: MemberId, { index }: HistoryMark): SurveyResult | undefined {
-  const appliedOf = ({ state }: SurveyResult) => (state.kind === 'intact' ? state.applied : index);
+function newestResult(survey: HistorySurvey, own: MemberId, { index }: HistoryMark): HistoryResult | undefined {
+  const appliedOf = ({ state }: HistoryResult) => (state.kind === 'intact' ? state.applied : index);
   return [...survey.values()]
     .filter((result) => appliedOf(result) >= index)
     .sort((a, b) => appliedOf(b) - appliedOf(a))

@@ -10,10 +10,9 @@ import { type Bytes, concatBytes, uint64Bytes, uint64Of, utf8 } from '../../base
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
-import { fieldOf, jsonText } from '../../base/text/json.js';
+import { countField, fieldOf, jsonText } from '../../base/text/json.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { countField } from '../damage/status.js';
 
 export const revisionsPath = '/quorate/revisions';
 const headerBytes = 32;

@@ -10,12 +10,13 @@ import { parseRepair } from '../../../../dist/diagnosis/repair.js';
 import { sectorBytes } from '../../../../dist/formats/wal/format.js';
 import { repairPeerRoute } from '../../../../dist/http/repair.js';
 import { fetchLearnerIndex } from '../../../../dist/member/membership/learner-progress.js';
-import { reportJson, surveyPeer } from '../../../../dist/member/peers/survey.js';
+import { surveyPeer } from '../../../../dist/member/peers/survey.js';
 import { encodeLine } from '../../../../dist/repair/damage/checksummed-line.js';
 import { decodeIdentity, encodeIdentity } from '../../../../dist/repair/damage/identity-file.js';
 import { readMarker } from '../../../../dist/repair/damage/marker.js';
 import { repairOf } from '../../../../dist/repair/damage/status.js';
 import { decodeRevisions, encodeRevisions } from '../../../../dist/repair/rebuild/revisions.js';
+import { reportJson } from '../../../../dist/repair/report.js';
 import { jsonTokens } from '../mutate.js';
 import { anyOf, plainJson, same } from '../oracles.js';
 

@@ -1,13 +1,19 @@
 // Proves: files, headings, functions and npm scripts that the documentation names exist, and every dependency has a
 // documented reason. The tests in `tools/docs` check its code blocks.
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, equal } from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
-const read = (path: string) => readFileSync(join(root, path), 'utf8');
+const generator = new URL('../tools/docs/generated-pages.js', import.meta.url).href;
+const { generatedPages } = (await import(generator)) as { generatedPages: ReadonlyMap<string, string> };
+
+const readStored = (path: string) => readFileSync(join(root, path), 'utf8');
+const readGenerated = (path: string) => generatedPages.get(path.replaceAll('\\', '/'));
+/** For a generated page, returns both the short page in the repository and the whole one, so that both are checked. */
+const read = (path: string) => readStored(path) + (readGenerated(path) ?? '');
 
 function filesIn(folder: string, kind: RegExp): string[] {
   const names = readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' });
@@ -35,7 +41,7 @@ function anchorsIn(text: string): Set<string> {
   return anchors;
 }
 
-const anchors = new Map(pages.map((page) => [join(root, page), anchorsIn(read(page))]));
+const anchors = new Map(pages.map((page) => [join(root, page), anchorsIn(readGenerated(page) ?? readStored(page))]));
 
 /** Only anchors in pages are checked: one in a source file is a line number. */
 function exists(path: string, anchor: string | undefined): boolean {
@@ -83,7 +89,7 @@ test('linked files and headings exist, and files contain the names in the link t
       if (!exists(path, anchor)) broken.push(`${page}: no ${target}`);
       else if (namesOtherFile(text, path)) broken.push(`${page}: ${text} links to ${target}`);
       else if (statSync(path).isFile()) {
-        const content = readFileSync(path, 'utf8');
+        const content = read(relative(root, path));
         for (const name of namesIn(text)) {
           const there = name.startsWith('#') ? content.includes(name) : new RegExp(`\\b${name}\\b`).test(content);
           if (!there) broken.push(`${page}: ${relative(root, path)} has no ${name}`);
@@ -92,6 +98,11 @@ test('linked files and headings exist, and files contain the names in the link t
     }
   }
   deepEqual(broken, []);
+});
+
+test('each generated page has a short page with the same title in the repository', () => {
+  const titleOf = (text: string) => text.slice(0, text.indexOf('\n'));
+  for (const [page, text] of generatedPages) equal(titleOf(readStored(page)), titleOf(text));
 });
 
 test('pages and headings that messages, comments, alerts and deployment files refer to exist', () => {

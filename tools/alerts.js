@@ -1,14 +1,13 @@
 // @ts-check
 /**
- * `node tools/alerts.js` generates `deploy/prometheus/alerts.yml` and `docs/reference/alerts.md`, with the thresholds
- * and the wording of `src/diagnosis/`. Build first.
+ * `node tools/alerts.js` generates `deploy/prometheus/alerts.yml`, with the thresholds and the wording of
+ * `src/diagnosis/`. Build first.
  * Afterwards, `node tools/manifests.js` copies the rules into the Helm chart.
  */
 import { writeFileSync } from 'node:fs';
 import { advice, durationParts, fillTemplate } from '../dist/diagnosis/advice.js';
 import { detailedAdvice } from '../dist/diagnosis/detailed-advice.js';
 import { alertThresholds, thresholds } from '../dist/diagnosis/thresholds.js';
-import { alertsPageOf } from './docs/alerts-page.js';
 
 const limits = { ...thresholds, ...alertThresholds };
 const wording = { ...advice, ...detailedAdvice };
@@ -334,7 +333,5 @@ groups:
           summary: "${job}: ${title('backupUnverified', { agoSeconds: `${limits.verifyIntervals} verification intervals` })}"
 `;
 
-if (process.argv[1] === import.meta.filename) {
+if (process.argv[1] === import.meta.filename)
   writeFileSync(new URL('../deploy/prometheus/alerts.yml', import.meta.url), alertsText);
-  writeFileSync(new URL('../docs/reference/alerts.md', import.meta.url), alertsPageOf(alertsText));
-}

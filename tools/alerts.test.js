@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { alertsText } from './alerts.js';
+import { textOf } from './docs/code-blocks.js';
 import { dashboardFile, dashboardText } from './docs/dashboard.js';
 import { root } from './run.js';
 
@@ -21,7 +22,7 @@ test('the Grafana dashboard matches its source', () => {
 });
 
 test('each alert is explained', () => {
-  deepEqual([...read('docs/reference/alerts.md').matchAll(/^### (\w+)$/gm)].map(([, name]) => name).sort(), alerts);
+  deepEqual([...textOf('docs/reference/alerts.md').matchAll(/^### (\w+)$/gm)].map(([, name]) => name).sort(), alerts);
 });
 
 test('each alert fires in a test', () => {

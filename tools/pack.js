@@ -4,14 +4,13 @@
  * there instead of `dist/`.
  *
  * `quorate` has the same files as the result of `npm pack`. Its manifest and its documents lose what only works in a
- * clone: scripts, development dependencies and links to sources.
+ * clone: scripts, development dependencies and links to sources. It has the generated references in full.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileOf } from './pack/code.js';
 import { writeContents } from './pack/contents.js';
-import { writeDocuments } from './pack/documents.js';
 import { client, entriesOf, project, quorate } from './pack/packages.js';
 import { npmRepository } from './release/addresses.js';
 import { build, install, npmCommand, root } from './run.js';
@@ -20,6 +19,8 @@ const output = resolve(process.argv[2] ?? join(root, 'dist'));
 
 install();
 build();
+// Imported here, because a fresh clone has not built what the generators of the references import.
+const { writeDocuments } = await import('./pack/documents.js');
 for (const [wanted, fill] of [
   [quorate, fillQuorate],
   [client, fillClient],

@@ -3,12 +3,13 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { EventEmitter } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import * as client from '../client/index.js';
 import { startTestedClient } from '../host/fixtures/member.js';
 import * as recipes from './index.js';
 
+const generator = new URL('../../tools/docs/generated-pages.js', import.meta.url).href;
+const { generatedPages } = (await import(generator)) as { generatedPages: ReadonlyMap<string, string> };
 const { member, access } = await startTestedClient();
 
 interface Signature {
@@ -20,7 +21,8 @@ interface Signature {
 
 /** Lists the calls that take options. The references are generated, so they include every new call. */
 function signaturesOf(page: string): Signature[] {
-  const text = readFileSync(new URL(`../../docs/reference/${page}-reference.md`, import.meta.url), 'utf8');
+  const text = generatedPages.get(`docs/reference/${page}-reference.md`);
+  ok(text !== undefined, page);
   return text.split(/^### /m).flatMap((section) => {
     const owner = section.slice(0, section.indexOf('\n'));
     return [...section.matchAll(/^(?:- `(\w+)|function \w+)(?:<.*?>)?\((.*)/gm)].flatMap(([, method, rest = '']) => {

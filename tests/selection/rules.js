@@ -150,7 +150,7 @@ export const rules = [
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
-  rule('the site', 'site/ tools/site/ docs/ README*.md', 'site'),
+  rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long node* wine'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish npm-names'),
   rule('the workflow', '.github/workflows/', 'workflow'),

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../run.js';
+import { generatedPages } from './generated-pages.js';
 
 /** Paths from the root, with forward slashes. */
 export const pages = [
@@ -12,8 +13,8 @@ export const pages = [
   ),
 ].filter((path) => path.endsWith('.md'));
 
-/** @type {(page: string) => string} */
-export const textOf = (page) => readFileSync(join(root, page), 'utf8');
+/** @type {(page: string) => string} Returns a page as the site and the packages have it. */
+export const textOf = (page) => generatedPages.get(page) ?? readFileSync(join(root, page), 'utf8');
 
 const fence = /^( *)```(\w*)\n(.*?)^\1```$/gms;
 

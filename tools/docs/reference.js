@@ -1,8 +1,5 @@
-/** Writes the references of the client and of the recipes from the comments in the code. Run `npx tsc -b` first. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The references of the client and of the recipes, from the comments in the code. */
 import { errors } from '../../dist/wire/errors.js';
-import { root } from '../run.js';
 import { exportsOf, find } from './declarations.js';
 
 const madeFromComments = 'It is generated from the doc comments in the source.';
@@ -45,10 +42,8 @@ const recipes = {
   },
 };
 
-export const references = [
-  { file: join(root, 'docs', 'reference', 'client-reference.md'), page: () => pageOf(client, errorTable()) },
-  { file: join(root, 'docs', 'reference', 'recipes-reference.md'), page: () => pageOf(recipes) },
-];
+export const clientReference = () => pageOf(client, errorTable());
+export const recipesReference = () => pageOf(recipes);
 
 function pageOf({ entry, head, chapters }, tail = []) {
   const names = exportsOf(entry);
@@ -142,5 +137,3 @@ function errorTable() {
       'disk space. Start the download again.',
   ];
 }
-
-if (process.argv[1] === import.meta.filename) for (const { file, page } of references) writeFileSync(file, page());

@@ -21,7 +21,7 @@ import { metricTable } from './metric-tables.js';
  * @property {string[][]} rows Without their descriptions.
  */
 
-export const generatedPages = ['v3-api', 'json-api', 'commands', 'metrics'].map((name) => `docs/reference/${name}.md`);
+export const pagesWithTables = ['v3-api', 'json-api', 'commands', 'metrics'].map((name) => `docs/reference/${name}.md`);
 
 /** @type {Record<string, (args: string[], page: string) => Table>} */
 const kinds = {
@@ -72,7 +72,7 @@ export const updated = (page) =>
   });
 
 if (process.argv[1] === import.meta.filename) {
-  for (const page of generatedPages) writeFileSync(join(root, page), updated(textOf(page)));
+  for (const page of pagesWithTables) writeFileSync(join(root, page), updated(textOf(page)));
   const biome = join(root, 'node_modules', '@biomejs', 'biome', 'bin', 'biome');
-  execFileSync(process.execPath, [biome, 'format', '--write', ...generatedPages], { cwd: root, stdio: 'inherit' });
+  execFileSync(process.execPath, [biome, 'format', '--write', ...pagesWithTables], { cwd: root, stdio: 'inherit' });
 }

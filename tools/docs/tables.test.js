@@ -6,9 +6,9 @@ import { nameOf } from '../../dist/cli/command-help.js';
 import { errors } from '../../dist/wire/errors.js';
 import { textOf } from './code-blocks.js';
 import { programs } from './command-lines.js';
-import { generatedPages, updated } from './tables.js';
+import { pagesWithTables, updated } from './tables.js';
 
-const texts = generatedPages.map(textOf);
+const texts = pagesWithTables.map(textOf);
 const [api, , commands] = texts;
 
 test('the tables are current: to update them, run `node tools/docs/tables.js`', () => {

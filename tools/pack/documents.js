@@ -4,6 +4,7 @@
  */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
+import { generatedPages } from '../docs/generated-pages.js';
 import { edited } from '../edits.js';
 import { root } from '../run.js';
 import { renamedIn } from './packages.js';
@@ -15,7 +16,7 @@ export function writeDocuments(wanted, folder) {
   const places = new Map([...pages.map((page) => [page, page]), [readme, 'README.md']]);
   const placeOf = (path) => places.get(path) ?? (existsSync(join(folder, path)) ? path : undefined);
   for (const [source, place] of places) {
-    const original = readFileSync(join(root, source), 'utf8');
+    const original = generatedPages.get(source) ?? readFileSync(join(root, source), 'utf8');
     const text = renamedIn(wanted, source === readme ? editedReadme(wanted, original) : original);
     const file = join(folder, place);
     mkdirSync(dirname(file), { recursive: true });

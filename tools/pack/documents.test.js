@@ -1,4 +1,5 @@
 // Proves: the READMEs of both packages lose what is only true in a clone, and an outdated edit stops the packing.
+// Both packages have the generated references in full.
 import { doesNotMatch, match, throws } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,12 +9,22 @@ import { root } from '../run.js';
 import { writeDocuments } from './documents.js';
 import { client, quorate } from './packages.js';
 
-function readmeOf(t, wanted) {
+function packedPage(t, wanted, page) {
   const folder = mkdtempSync(join(tmpdir(), 'quorate-documents-'));
   t.after(() => rmSync(folder, { recursive: true }));
   writeDocuments({ pages: [], ...wanted }, folder);
-  return readFileSync(join(folder, 'README.md'), 'utf8');
+  return readFileSync(join(folder, page), 'utf8');
 }
+
+const readmeOf = (t, wanted) => packedPage(t, wanted, 'README.md');
+
+test('the packages have the generated references, and not the short pages that stand in for them', (t) => {
+  const recipes = packedPage(t, client, 'docs/reference/recipes-reference.md');
+  match(recipes, /every export of `quorate-client\/recipes`/);
+  match(recipes, /^### Queue$/m);
+  const alerts = 'docs/reference/alerts.md';
+  match(packedPage(t, { ...quorate, pages: [alerts] }, alerts), /^### EtcdNoLeader$/m);
+});
 
 test("the client's README uses the package's own name, and does not ask the reader to replace it", (t) => {
   const readme = readmeOf(t, client);

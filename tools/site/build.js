@@ -3,7 +3,7 @@
 import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { withPublishedNames } from '../publish/npm-names.js';
-import { install, node, root } from '../run.js';
+import { compile, install, node, root } from '../run.js';
 import { images, pages, sitePathOf, textOf } from './pages.js';
 
 const site = join(root, 'site');
@@ -16,6 +16,10 @@ if (!segments.every((segment) => /^(?!\.+$)[\w.~-]+$/.test(segment))) {
   process.exit(2);
 }
 
+install();
+compile();
+// Imported here, because a fresh clone has not compiled what the generators import.
+const { generatedPages } = await import('../docs/generated-pages.js');
 install(site);
 rmSync(staged, { recursive: true, force: true });
 cpSync(join(root, 'ui/public/mark.svg'), join(staged, 'public', 'mark.svg'));
@@ -23,8 +27,9 @@ for (const image of images) cpSync(join(root, image), join(staged, image));
 for (const page of pages) {
   const copy = join(staged, sitePathOf(page));
   mkdirSync(dirname(copy), { recursive: true });
+  const text = generatedPages.get(page) ?? textOf(page);
   // The site shows HTML as text, which would reveal the comments around generated tables.
-  writeFileSync(copy, withPublishedNames(textOf(page)).replace(/^<!--.*?-->$/gms, ''));
+  writeFileSync(copy, withPublishedNames(text).replace(/^<!--.*?-->$/gms, ''));
 }
 node(join(site, 'node_modules', 'vitepress', 'bin', 'vitepress.js'), ['build', site], {
   env: { ...process.env, SITE_BASE: ['', ...segments, ''].join('/') },

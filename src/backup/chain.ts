@@ -7,7 +7,7 @@
  */
 import type { Span } from './coverage.js';
 import { catchDamage, Damage } from './errors.js';
-import type { HistoryMark, StoredChanges, StoredFile } from './format/names.js';
+import type { HistoryPoint, StoredChanges, StoredFile } from './format/names.js';
 import type { ForeignFileListener, NamedChain, Repository } from './repository.js';
 
 /** A chain's summary. It omits the change files before the newest snapshot, because there may be a million. */
@@ -36,7 +36,7 @@ export interface Gap {
 
 /** A snapshot and the changes that follow it without a gap. */
 export class RestoreRun {
-  end: HistoryMark;
+  end: HistoryPoint;
   gap: Gap | undefined;
   /** Totals over all added files. */
   files = 0;

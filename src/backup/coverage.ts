@@ -7,7 +7,7 @@
  */
 import { clockStepMsMax } from '../member/time/clock-reading.js';
 import { clockDifferenceMsMax, roundTripMsMax } from '../member/time/peer-clocks.js';
-import type { HistoryMark } from './format/names.js';
+import type { HistoryPoint } from './format/names.js';
 
 /** A member records times only while it is known to be at most this far behind the cluster. */
 export const lagMsMax = 1000;
@@ -15,13 +15,13 @@ export const lagMsMax = 1000;
 export const skewMs = lagMsMax + clockDifferenceMsMax + roundTripMsMax / 2 + clockStepMsMax;
 
 /** The state at `index` covers the times from `timeMs` to `untilMs`. If `untilMs` is lower, it covers none. */
-export interface TimedMark extends HistoryMark {
+export interface TimedMark extends HistoryPoint {
   readonly untilMs: number;
 }
 
 export interface Span {
-  readonly from: HistoryMark;
-  readonly to: HistoryMark;
+  readonly from: HistoryPoint;
+  readonly to: HistoryPoint;
   /** The number of gaps in this span that were omitted to keep the summary small. */
   readonly shortGaps: number;
 }
@@ -29,7 +29,7 @@ export interface Span {
 const spansMax = 64;
 
 export const isTimed = ({ timeMs, untilMs }: TimedMark): boolean => untilMs >= timeMs;
-export const untimed = ({ index, revision, timeMs }: HistoryMark): TimedMark => ({
+export const untimed = ({ index, revision, timeMs }: HistoryPoint): TimedMark => ({
   index,
   revision,
   timeMs,
@@ -132,11 +132,11 @@ export function repeatedTimes(chains: readonly (readonly Span[])[]): Period[] {
 }
 
 /** The parts of `spans` whose entries lie between two marks. */
-export function spansWithin(spans: readonly Span[], first: HistoryMark, last: HistoryMark): Span[] {
+export function spansWithin(spans: readonly Span[], first: HistoryPoint, last: HistoryPoint): Span[] {
   return spans
     .filter(({ from, to }) => to.index >= first.index && from.index <= last.index)
     .map(({ from, to, shortGaps }) => {
-      const inside = ({ index, revision, timeMs }: HistoryMark) => ({
+      const inside = ({ index, revision, timeMs }: HistoryPoint) => ({
         index,
         revision,
         timeMs: Math.min(Math.max(timeMs, from.timeMs), to.timeMs),

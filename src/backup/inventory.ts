@@ -2,7 +2,7 @@
 import { countText } from '../base/text/count-text.js';
 import { type Chain, gapText, hasForked, historiesOf, RestoreRun } from './chain.js';
 import { type Period, repeatedTimes, type Span, spansWithin } from './coverage.js';
-import { type HistoryMark, markText, type StoredChanges, timeText } from './format/names.js';
+import { type HistoryPoint, markText, type StoredChanges, timeText } from './format/names.js';
 import type { ForeignFileListener, Repository } from './repository.js';
 import { checkFork } from './restore/file-set.js';
 import type { MatchingPairs } from './restore/forks.js';
@@ -21,7 +21,7 @@ export interface Inventory {
   readonly files: number;
   readonly sizeBytes: number;
   /** The range whose change files were not listed. If set, the totals are estimates. */
-  readonly unlisted?: { readonly from: HistoryMark; readonly to: HistoryMark };
+  readonly unlisted?: { readonly from: HistoryPoint; readonly to: HistoryPoint };
 }
 
 export interface InventoryOptions {
@@ -116,7 +116,7 @@ function dedupeRuns(runs: readonly RestoreRun[]): RestoreRun[] {
 
 function skipToTail(
   { ranges, files, sizeBytes }: Inventory,
-  from: HistoryMark,
+  from: HistoryPoint,
   next: RestoreRun,
   tail: RestoreRun,
 ): Inventory {
@@ -150,7 +150,7 @@ export function timesOf(chain: Chain, ranges: readonly RestorableRange[], all: r
   return { spans, gaps };
 }
 
-function gapBetween(before: HistoryMark | undefined, after: HistoryMark): TimeGap[] {
+function gapBetween(before: HistoryPoint | undefined, after: HistoryPoint): TimeGap[] {
   if (before === undefined || after.timeMs <= before.timeMs + 1) return [];
   const reason =
     before.revision === after.revision

@@ -16,7 +16,7 @@ import {
   clusterOf,
   databaseBytesOf,
   encryptedSuffix,
-  type HistoryMark,
+  type HistoryPoint,
   infoPath,
   isCompressed,
   paddedIndex,
@@ -144,7 +144,7 @@ export class Repository {
     return Date.parse(String((await this.#readJson(verifiedPath(chain))).time)) || 0;
   }
 
-  putVerified(chain: string, { revision, timeMs }: HistoryMark): Promise<void> {
+  putVerified(chain: string, { revision, timeMs }: HistoryPoint): Promise<void> {
     return this.#putText(verifiedPath(chain), `${JSON.stringify({ time: timeText(timeMs), revision })}\n`);
   }
 
@@ -214,7 +214,7 @@ export class Repository {
   }
 
   /** Stores a database as `etcdctl snapshot save` would: followed by its SHA-256. Returns the path. */
-  async putSnapshot(chain: string, mark: HistoryMark, database: Pieces, sizeBytes: number): Promise<string> {
+  async putSnapshot(chain: string, mark: HistoryPoint, database: Pieces, sizeBytes: number): Promise<string> {
     const compresses = sizeBytes > this.compressAboveBytes;
     const sum = createHash('sha256');
     async function* withDigest() {

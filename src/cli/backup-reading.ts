@@ -5,12 +5,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chain } from '../backup/chain.js';
 import { BackupError } from '../backup/errors.js';
 import { readKeyFile } from '../backup/format/key-file.js';
-import { clusterOf, type HistoryMark, markText } from '../backup/format/names.js';
+import { clusterOf, type HistoryPoint, markText } from '../backup/format/names.js';
 import { requireChains } from '../backup/nearby-locations.js';
 import { openRepository, type Repository } from '../backup/repository.js';
-import { withRestored } from '../backup/restore/replay.js';
 import { choosePoint, NotSavedYet, type RestoreChoice, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
+import { withRestored } from '../backup/restore/restored-state.js';
 import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
 import { errorText } from '../base/error-text.js';
 import { makeScratchFolder, type ScratchFolder } from '../disk/offline/scratch-folder.js';
@@ -86,7 +86,7 @@ export async function findPoint(
 }
 
 /** Describes a restored state by its revision and, if known, its time. */
-export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoint, state: HistoryMark): string {
+export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoint, state: HistoryPoint): string {
   const { index, revision } = state;
   const hasTime = coverage?.some(({ from, to }) => from.index <= index && index <= to.index) ?? true;
   if (timeMs === undefined && !hasTime && snapshots.every((each) => each.index !== index))
@@ -94,7 +94,7 @@ export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoi
   return markText({ index, revision, timeMs: timeMs ?? state.timeMs });
 }
 
-export const pointText = (point: RestorePoint, state: HistoryMark): string =>
+export const pointText = (point: RestorePoint, state: HistoryPoint): string =>
   `${stateText(point, state)} of cluster ${clusterOf(point.chain.name)}, chain ${point.chain.name}`;
 
 export interface ReadOptions {

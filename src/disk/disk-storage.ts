@@ -44,7 +44,7 @@ import { type DamageHandler, StorageFailures } from './storage-failures.js';
 import { catalogIn } from './values/catalog-entries.js';
 import { defragment, defragmentAtStart } from './values/defragmentation.js';
 import { MemberValues } from './values/member-values.js';
-import { folderInUse } from './values/replacement.js';
+import { folderInUse } from './values/replace-values.js';
 import { IndexSaver, savedIndexPath } from './values/saved-index.js';
 import { checkCatalog } from './values/stopped-catalog.js';
 import type { StoredValues } from './values/stored-values.js';

@@ -12,7 +12,7 @@ import { BoltPlan, BoltWriter } from '../formats/bolt/bolt-writer.js';
 import { readBoltRecord, rewriteDatabase } from './offline/rewritten-database.js';
 import { NodeDisk } from './os/node-disk.js';
 import { checkLockSupport, renameNow, syncFolder, syncFolderNow, tryLock } from './platform.js';
-import { replaceValues } from './values/replacement.js';
+import { replaceValues } from './values/replace-values.js';
 import { committed, openStoredValues } from './values/stored-values.js';
 
 const errorOf = (code: string) => Object.assign(new Error(code), { code });

@@ -15,7 +15,7 @@ import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { TimedMark } from '../coverage.js';
 import { BackupError, Damage } from '../errors.js';
-import type { HistoryMark } from './names.js';
+import type { HistoryPoint } from './names.js';
 
 /** The member options that affect how an entry is applied. */
 export interface ApplySettings {
@@ -125,9 +125,9 @@ function entriesIn(path: string, body: Buffer, start: number): Entry[] {
   return entries;
 }
 
-const origin: HistoryMark = { index: 0, revision: 0, timeMs: 0 };
+const origin: HistoryPoint = { index: 0, revision: 0, timeMs: 0 };
 
-function deltasOf(marks: readonly HistoryMark[]): number[] {
+function deltasOf(marks: readonly HistoryPoint[]): number[] {
   return marks.flatMap(({ index, revision, timeMs }, i) => {
     const before = marks[i - 1] ?? origin;
     return [index - before.index, revision - before.revision, timeMs - before.timeMs];

@@ -15,7 +15,7 @@
  */
 
 /** A point in a cluster's history: an applied index, with its revision and time. */
-export interface HistoryMark {
+export interface HistoryPoint {
   readonly index: number;
   readonly revision: number;
   readonly timeMs: number;
@@ -33,7 +33,7 @@ export interface Anchor {
 
 export const noAnchor: Anchor = { index: 0, id: '0' };
 
-export interface StoredFile extends HistoryMark {
+export interface StoredFile extends HistoryPoint {
   /** Relative to the backup location. */
   readonly path: string;
   readonly sizeBytes: number;
@@ -44,7 +44,7 @@ export interface StoredFile extends HistoryMark {
  * pending entries are split across files, only the last file is exact. In the others, `revision` may be lower and
  * `timeMs` later than those of entry `index`.
  */
-export interface ChangeSpan extends HistoryMark {
+export interface ChangeSpan extends HistoryPoint {
   readonly first: number;
   readonly anchor: Anchor;
   /** Tie-breaker for files with the same `index`. 0 means no timed marks. Otherwise no mark extends past `timeMs`. */
@@ -77,7 +77,7 @@ export const clusterOf = (chain: string): string | undefined => chainPattern.exe
 export const startMsOf = (chain: string): number => parseTimestamp(chainPattern.exec(chain)?.[1] ?? '');
 
 /** A snapshot's file name. Pass `unpackedBytes` if it is compressed. */
-export const snapshotName = ({ index, revision, timeMs }: HistoryMark, unpackedBytes?: number): string =>
+export const snapshotName = ({ index, revision, timeMs }: HistoryPoint, unpackedBytes?: number): string =>
   `${paddedIndex(index)}-r${revision}-${formatTimestamp(timeMs)}${unpackedBytes === undefined ? '.db' : `-${unpackedBytes}.db.gz`}`;
 
 const compressedPattern = /-(\d+)\.db\.gz(?:\.enc)?$/;
@@ -88,7 +88,7 @@ export const isCompressed = ({ path }: StoredFile): boolean => compressedPattern
 export const databaseBytesOf = ({ path, sizeBytes }: StoredFile): number =>
   Number(compressedPattern.exec(path)?.[1] ?? sizeBytes);
 
-export function parseSnapshotName(name: string): HistoryMark | undefined {
+export function parseSnapshotName(name: string): HistoryPoint | undefined {
   const [, index, revision, at = ''] = snapshotPattern.exec(name) ?? [];
   const timeMs = parseTimestamp(at);
   return Number.isNaN(timeMs) ? undefined : { index: Number(index), revision: Number(revision), timeMs };
@@ -129,7 +129,7 @@ export const timeText = (timeMs: number): string => new Date(timeMs).toISOString
 /** Whether a timestamp is small enough to be formatted as a date. */
 export const isTime = (timeMs: number): boolean => Math.abs(timeMs) <= 8e15;
 
-export const markText = ({ revision, timeMs }: HistoryMark): string => `revision ${revision} (${timeText(timeMs)})`;
+export const markText = ({ revision, timeMs }: HistoryPoint): string => `revision ${revision} (${timeText(timeMs)})`;
 
 /** Formats a time without colons, which Windows forbids in file names. */
 const formatTimestamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');

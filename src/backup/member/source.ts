@@ -3,7 +3,7 @@ import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import type { ClockStatus } from '../../member/time/peer-clocks.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { ApplySettings } from '../format/change-file.js';
-import type { HistoryMark } from '../format/names.js';
+import type { HistoryPoint } from '../format/names.js';
 import type { Schedule } from '../options.js';
 import type { RepositoryConfig } from '../repository.js';
 import type { MainThreadMessage } from '../uploader/protocol.js';
@@ -48,7 +48,7 @@ export type SharedSettings = Schedule & {
 };
 
 /** How far the member has applied its log. */
-export interface Position extends HistoryMark {
+export interface Position extends HistoryPoint {
   readonly term: number;
   /** The member's timeline. Its last mark is this position. */
   readonly marks: Float64Array;
@@ -120,11 +120,11 @@ export interface MemberSource {
   position(waitMs: number): Promise<Position>;
   survey(): Promise<PeerSurvey>;
   /** Only one snapshot can be open at a time. */
-  openSnapshot(): Promise<HistoryMark & { readonly sizeBytes: number }>;
+  openSnapshot(): Promise<HistoryPoint & { readonly sizeBytes: number }>;
   /** Returns the next piece of the snapshot, or undefined at its end. */
   readSnapshot(): Promise<Uint8Array | undefined>;
   closeSnapshot(): Promise<void>;
-  fingerprint(): Promise<HistoryMark & { readonly fingerprint: Fingerprint }>;
+  fingerprint(): Promise<HistoryPoint & { readonly fingerprint: Fingerprint }>;
   maintenanceInputs(): Promise<MaintenanceInputs>;
 }
 

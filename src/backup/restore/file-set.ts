@@ -3,7 +3,7 @@ import type { Entry } from '../../wire/raftpb/types.js';
 import { type Chain, RestoreRun } from '../chain.js';
 import { catchDamage, Damage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
-import { type HistoryMark, type StoredChanges, type StoredFile, timeText } from '../format/names.js';
+import { type HistoryPoint, type StoredChanges, type StoredFile, timeText } from '../format/names.js';
 import type { Repository } from '../repository.js';
 import { ForkDamage, findFork, type MatchingPairs } from './forks.js';
 
@@ -20,7 +20,7 @@ export interface FileSet {
 const lookaheadFiles = 64;
 
 /** The distance from a mark to the target. Negative if the mark is past it. */
-export const distanceTo = (target: LogTarget, { index, revision }: Pick<HistoryMark, 'index' | 'revision'>): number =>
+export const distanceTo = (target: LogTarget, { index, revision }: Pick<HistoryPoint, 'index' | 'revision'>): number =>
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
 /**
@@ -131,7 +131,7 @@ export async function tryWithFallback<T>(
   return outcome.result;
 }
 
-export interface ReplayState extends HistoryMark {
+export interface ReplayState extends HistoryPoint {
   timeMs: number;
   apply(entry: Entry): void;
 }

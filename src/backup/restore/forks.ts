@@ -7,14 +7,14 @@
  */
 import { equalBytes } from '../../base/bytes.js';
 import { catchDamage, Damage } from '../errors.js';
-import type { HistoryMark, StoredChanges } from '../format/names.js';
+import type { HistoryPoint, StoredChanges } from '../format/names.js';
 import type { Repository } from '../repository.js';
 
 /** The first entry at which two files are seen to differ. */
 export interface ForkPoint {
   readonly index: number;
   /** The newest state that is known to precede the entry. */
-  readonly before: HistoryMark | undefined;
+  readonly before: HistoryPoint | undefined;
   readonly paths: readonly [string, string];
 }
 
@@ -22,7 +22,7 @@ export interface ForkPoint {
 export type MatchingPairs = Set<string>;
 
 export interface ForkSearch {
-  readonly snapshot: HistoryMark;
+  readonly snapshot: HistoryPoint;
   /** Files with entries, ordered by their last index. */
   readonly files: readonly StoredChanges[];
   readonly lastIndex: number;

@@ -5,7 +5,7 @@ import { errorText } from '../../base/error-text.js';
 import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
 import { BackupError, catchDamage, Fork } from '../errors.js';
-import type { HistoryMark } from '../format/names.js';
+import type { HistoryPoint } from '../format/names.js';
 import { timesOf } from '../inventory.js';
 import type { NamedChain } from '../repository.js';
 import { checkFork } from '../restore/file-set.js';
@@ -219,7 +219,7 @@ function contentsOf(chain: Chain): BackupContents | undefined {
   const [[oldest], tail] = [chain.snapshots, chain.tail];
   if (oldest === undefined || tail === undefined) return undefined;
   const { gaps } = timesOf(chain, [{ snapshot: oldest, end: tail.end, gap: undefined }], [chain]);
-  const markOf = ({ index, revision, timeMs }: HistoryMark) => ({ index, revision, timeMs });
+  const markOf = ({ index, revision, timeMs }: HistoryPoint) => ({ index, revision, timeMs });
   return {
     oldest: markOf(oldest),
     snapshot: markOf(tail.snapshot),

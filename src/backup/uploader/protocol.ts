@@ -4,7 +4,7 @@ import type { Fields } from '../../base/logger.js';
 import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import type { Chain } from '../chain.js';
 import type { Fingerprint } from '../fingerprint.js';
-import type { HistoryMark } from '../format/names.js';
+import type { HistoryPoint } from '../format/names.js';
 import type { MaintenanceInputs, PeerSurvey, Progress, Report } from '../member/source.js';
 import type { VerifyResult } from '../upload/verification.js';
 import type { RetentionPeriod } from './retention-plan.js';
@@ -30,10 +30,10 @@ export type KnownChain = Pick<Progress, 'chain' | 'savedIndex'>;
 
 export interface RestorableEnd {
   /** The newest state of this cluster that can be restored from the chain. Undefined if none or unknown. */
-  readonly end: HistoryMark | undefined;
+  readonly end: HistoryPoint | undefined;
 }
 
-export type LiveState = HistoryMark & { readonly fingerprint: Fingerprint };
+export type LiveState = HistoryPoint & { readonly fingerprint: Fingerprint };
 
 /** Upload operations. Only one runs at a time. */
 export type UploadOperation =
@@ -77,7 +77,7 @@ export type MaintenanceOperation =
   | { readonly kind: 'snapshot'; readonly chain: string; readonly nowMs: number }
   | { readonly kind: 'fingerprint' }
   | { readonly kind: 'verify'; readonly chain: string; readonly index: number }
-  | { readonly kind: 'markVerified'; readonly chain: string; readonly mark: HistoryMark };
+  | { readonly kind: 'markVerified'; readonly chain: string; readonly mark: HistoryPoint };
 
 export interface Inspection {
   readonly chain: Chain;
@@ -95,7 +95,7 @@ export interface Inspection {
 export type MaintenanceResult =
   | ({ readonly kind: 'inspected' } & Inspection)
   | { readonly kind: 'pruned'; readonly files: number }
-  | { readonly kind: 'snapshotSaved'; readonly file: string; readonly mark: HistoryMark; readonly sizeBytes: number }
+  | { readonly kind: 'snapshotSaved'; readonly file: string; readonly mark: HistoryPoint; readonly sizeBytes: number }
   | { readonly kind: 'fingerprinted'; readonly live: LiveState }
   | { readonly kind: 'verified'; readonly result: VerifyResult }
   | { readonly kind: 'markedVerified' }

@@ -17,7 +17,7 @@ import { type Io, readFileNow, writeFileNow } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import { codeOf } from '../platform.js';
 import { catalogIn } from '../values/catalog-entries.js';
-import { folderInUse } from '../values/replacement.js';
+import { folderInUse } from '../values/replace-values.js';
 import { snapFolderOf, valuesFolderOf } from './layout.js';
 
 /** The target of the placeholder that was a link. */

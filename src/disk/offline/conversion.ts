@@ -39,7 +39,7 @@ import { renameNow, syncFolderNow } from '../platform.js';
 import { reportProgress } from '../progress-channel.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import { freeBytesOf } from '../values/held-files.js';
-import { folderInUse, recoverReplacement } from '../values/replacement.js';
+import { folderInUse, recoverReplacement } from '../values/replace-values.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { identityOf, recoveredOf } from '../wal/member-log.js';

@@ -19,7 +19,7 @@ import { hasGoDatabase } from '../data-dir/go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { removeEmptyFolders, revertFolderOf } from '../data-dir/new-directory.js';
 import { isMountPoint, renameNow, syncFolderNow } from '../platform.js';
-import { folderInUse } from '../values/replacement.js';
+import { folderInUse } from '../values/replace-values.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { logExists } from '../wal/wal.js';
 import { etcdAppliedIndexOf } from './conversion.js';

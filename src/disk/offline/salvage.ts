@@ -17,7 +17,7 @@ import { compareRevisions, type RowPosition } from '../../repair/rebuild/revisio
 import { valuesFolderOf } from '../data-dir/layout.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { listedBlocks } from '../values/listed-blocks.js';
-import { folderInUse } from '../values/replacement.js';
+import { folderInUse } from '../values/replace-values.js';
 import { type ListedFile, readCatalog } from '../values/stopped-catalog.js';
 import { committed, openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';

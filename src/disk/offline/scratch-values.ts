@@ -16,7 +16,7 @@ import { snapFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { trySymlink } from '../platform.js';
 import { restoreValues } from '../snapshot/restore-values.js';
 import { catalogIn } from '../values/catalog-entries.js';
-import { folderInUse, recoverReplacement } from '../values/replacement.js';
+import { folderInUse, recoverReplacement } from '../values/replace-values.js';
 import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';

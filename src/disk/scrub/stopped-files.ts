@@ -11,7 +11,7 @@ import { fileBytesOf, type Io } from '../io.js';
 import { ReadOnlyDisk } from '../offline/read-only-disk.js';
 import { codeOf } from '../platform.js';
 import { freeBytesOf } from '../values/held-files.js';
-import { folderInUse } from '../values/replacement.js';
+import { folderInUse } from '../values/replace-values.js';
 import { DirectReader } from './direct-reader.js';
 import { StoppedValues } from './stopped-values.js';
 

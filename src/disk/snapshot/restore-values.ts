@@ -13,7 +13,7 @@ import { nodeIo } from '../node-io.js';
 import { snapshotAt } from '../offline/stopped-log.js';
 import type { Progress } from '../offline/verify/findings.js';
 import { reportProgress } from '../progress-channel.js';
-import { replaceValues } from '../values/replacement.js';
+import { replaceValues } from '../values/replace-values.js';
 import { committed, type StoredValues, type StoredValuesOptions } from '../values/stored-values.js';
 import { DatabaseFile } from './database-file.js';
 import { copyReceivedFiles, databaseOfReceived, isReceivedFolder } from './received-folder.js';

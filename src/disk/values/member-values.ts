@@ -11,7 +11,7 @@ import { snapDbName } from '../../formats/wal/snap-file.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { DamagedFile } from '../damage.js';
 import { restoreValues } from '../snapshot/restore-values.js';
-import { recoverReplacement } from './replacement.js';
+import { recoverReplacement } from './replace-values.js';
 import { openStoredValues, type StoredValues, type StoredValuesOptions } from './stored-values.js';
 
 export class MemberValues {

@@ -10,7 +10,7 @@ import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { DamagedFile } from '../damage.js';
 import { contents, defragmented, hex, newFolder, onFatal, openSmall, Pair, small } from '../fixtures/value-stores.js';
-import { recoverReplacement } from './replacement.js';
+import { recoverReplacement } from './replace-values.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 test('values stay intact while the memory of written ones is used again', async () => {

@@ -19,7 +19,7 @@ import {
   small,
   trackRemovals,
 } from '../fixtures/value-stores.js';
-import { recoverReplacement, replaceValues } from './replacement.js';
+import { recoverReplacement, replaceValues } from './replace-values.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const fail = () => {

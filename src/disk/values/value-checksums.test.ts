@@ -15,7 +15,7 @@ import { byteView, Decompressor } from '../../wire/lz.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
-import { replaceValues } from './replacement.js';
+import { replaceValues } from './replace-values.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const leases = { has: () => true, attach() {}, detach() {} };

@@ -10,7 +10,7 @@ import { hasGoDatabase, isGoDataDir } from '../data-dir/go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../data-dir/layout.js';
 import { etcdAppliedIndexOf } from '../offline/conversion.js';
 import { openStoppedLog } from '../offline/stopped-log.js';
-import { folderInUse } from '../values/replacement.js';
+import { folderInUse } from '../values/replace-values.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { recoveredOf } from './member-log.js';
 import { logExists } from './wal.js';

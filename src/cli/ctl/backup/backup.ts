@@ -1,6 +1,6 @@
 /** `quoratectl backup restore`: restores the keys under a prefix from a backup into the running cluster. */
 import { setTimeout } from 'node:timers/promises';
-import type { HistoryMark } from '../../../backup/format/names.js';
+import type { HistoryPoint } from '../../../backup/format/names.js';
 import { errorText } from '../../../base/error-text.js';
 import { idToHex } from '../../../base/ids.js';
 import { visibleLines } from '../../../base/text/visible-text.js';
@@ -113,7 +113,7 @@ const reportLagMs = 2000;
 /** Fails unless this cluster uploaded the restore point. A clone may have appended its own history to the chain. */
 async function requireSavedByThisCluster(
   session: Session,
-  point: Pick<HistoryMark, 'index' | 'revision'>,
+  point: Pick<HistoryPoint, 'index' | 'revision'>,
   { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
 ) {
   // Only root can fetch the reports, so "permission denied" skips this check.

@@ -1,7 +1,7 @@
 /** `quorateutl backup list`: lists the restorable revisions and times. It does not need the encryption key. */
 import { type Chain, readChains } from '../../../backup/chain.js';
 import { skewMs } from '../../../backup/coverage.js';
-import { clusterOf, type HistoryMark, markText, timeText } from '../../../backup/format/names.js';
+import { clusterOf, type HistoryPoint, markText, timeText } from '../../../backup/format/names.js';
 import { coverageRows, endReasonOf, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
 import { suggestLocation } from '../../../backup/nearby-locations.js';
 import { countText } from '../../../base/text/count-text.js';
@@ -103,7 +103,7 @@ function chainJson({ chain, inventory, verifiedMs, all }: ListedChain) {
   const { name, info, snapshots, coverage, unreadable } = chain;
   const { ranges, files, sizeBytes, unlisted } = inventory;
   const { spans, gaps } = timesOf(chain, ranges, all);
-  const markJson = ({ revision, timeMs }: HistoryMark) => ({ revision, time: timeText(timeMs) });
+  const markJson = ({ revision, timeMs }: HistoryPoint) => ({ revision, time: timeText(timeMs) });
   return {
     name,
     clusterId: clusterOf(name),

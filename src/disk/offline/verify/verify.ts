@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { snapDbName } from '../../../formats/wal/snap-file.js';
 import { databaseIn, isGoDataDir } from '../../data-dir/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../data-dir/layout.js';
-import { folderInUse } from '../../values/replacement.js';
+import { folderInUse } from '../../values/replace-values.js';
 import { type Finding, Findings, type Progress } from './findings.js';
 import { describeOwner, verifyLog } from './verify-log.js';
 import { verifyDatabase, verifySnapshotExists, verifySnapshots } from './verify-snapshots.js';

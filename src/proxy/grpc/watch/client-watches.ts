@@ -12,7 +12,7 @@ import { ClientWatcher, type WatchSpec } from './client-watcher.js';
 import { type EventBatch, fragmentBytes } from './event-batch.js';
 import { Fifo } from './fifo.js';
 import { Outbox } from './outbox.js';
-import { Replay } from './replay.js';
+import { Replay } from './replay-stream.js';
 import { stalledMs } from './scheduler.js';
 import type { WatchGroup } from './watch-group.js';
 

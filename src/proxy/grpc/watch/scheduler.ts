@@ -10,7 +10,7 @@ import type { EventBatch } from './event-batch.js';
 import type { Feed } from './feed.js';
 import { Fifo } from './fifo.js';
 import { MemoryBudget } from './memory-budget.js';
-import type { Replay } from './replay.js';
+import type { Replay } from './replay-stream.js';
 
 /** The dependencies of the watch proxy, other than its upstream callers. */
 export interface WatchDeps {

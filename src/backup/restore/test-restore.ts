@@ -11,8 +11,8 @@ import { fingerprintOf } from '../fingerprint.js';
 import { databaseBytesOf } from '../format/names.js';
 import { openRepository } from '../repository.js';
 import type { VerifyRequest, VerifyResult } from '../upload/verification.js';
+import { withRestored } from './replay-changes.js';
 import { pointAt } from './restore-point.js';
-import { withRestored } from './restored-state.js';
 
 const checkEveryMs = 50;
 

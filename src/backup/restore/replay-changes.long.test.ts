@@ -21,8 +21,9 @@ import { fingerprintOf } from '../fingerprint.js';
 import { MemoryStore, someSettings } from '../fixtures/memory-store.js';
 import { chainName, noAnchor } from '../format/names.js';
 import { Repository } from '../repository.js';
+import { withRestored } from './replay-changes.js';
 import { choosePoint } from './restore-point.js';
-import { RestoredState, withRestored } from './restored-state.js';
+import { RestoredState } from './restored-state.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-replay-'));
 after(() => rmSync(home, { recursive: true }));

@@ -6,7 +6,7 @@
 
 import { spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { build, install } from '../tools/run.js';
 import { run } from './harness/processes.js';
@@ -21,8 +21,8 @@ import { gate, suites } from './suites.js';
 
 /** @import { Suite } from './suites.js' */
 
-/** Only ends a suite that hangs. */
-const suiteTimeoutMs = 40 * 60_000;
+/** Only ends a command that hangs. */
+const commandTimeoutMs = 40 * 60_000;
 const shownLines = 30;
 const logs = join(root, 'tmp', 'full');
 
@@ -110,22 +110,28 @@ async function runAll(queue) {
 /** @type {(suite: Suite) => Promise<boolean>} Runs a suite, and prints and records its result. */
 async function passes(suite) {
   const seed = Number(options.seed ?? randomInt(1, 1e9));
-  const args = suite.args.map((arg) => (arg === '{seed}' ? String(seed) : arg));
   const logFile = join(logs, `${suite.name}.log`);
-  writeFileSync(logFile, `${args.join(' ')}\n`);
+  writeFileSync(logFile, '');
   const beganMs = performance.now();
-  const failure = await runSuite(suite, args, logFile).catch((/** @type {Error} */ { message }) => message);
+  const report = [];
+  for (const command of suite.commands) {
+    const args = command.map((arg) => (arg === '{seed}' ? String(seed) : arg));
+    appendFileSync(logFile, `== ${args.join(' ')}\n`);
+    const failure = await runCommand(suite, args, logFile).catch((/** @type {Error} */ { message }) => message);
+    if (failure === undefined) continue;
+    const tail = chosen.length === 1 ? [] : readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-shownLines);
+    report.push(...tail, `${args.join(' ')}: ${failure}; see ${relative(root, logFile)}`);
+  }
+  const hasPassed = report.length === 0;
   const ran = {
     seconds: Math.ceil((performance.now() - beganMs) / 1000),
-    ...(suite.args.includes('{seed}') && { seed }),
+    ...(suite.commands.flat().includes('{seed}') && { seed }),
   };
-  console.log(`${lineOf(suite, failure === undefined ? 'passed' : 'FAILED', ran)}: ${suite.proves}`);
-  const changed = results?.record(suite, { ...ran, verdict: failure === undefined ? 'passed' : 'failed' });
+  console.log(`${lineOf(suite, hasPassed ? 'passed' : 'FAILED', ran)}: ${suite.proves}`);
+  const changed = results?.record(suite, { ...ran, verdict: hasPassed ? 'passed' : 'failed' });
   if (changed !== undefined) console.log(`    not recorded, because ${changed} has changed meanwhile`);
-  if (failure === undefined) return true;
-  const tail = chosen.length === 1 ? [] : readFileSync(logFile, 'utf8').trimEnd().split('\n').slice(-shownLines);
-  for (const line of [...tail, `${failure}; see ${relative(root, logFile)}`]) console.log(`    ${line}`);
-  return false;
+  for (const line of report) console.log(`    ${line}`);
+  return hasPassed;
 }
 
 /**
@@ -134,7 +140,7 @@ async function passes(suite) {
  * @param {string} logFile
  * @returns {Promise<string | undefined>} Why it failed.
  */
-async function runSuite(suite, args, logFile) {
+async function runCommand(suite, args, logFile) {
   const { needs, node, env } = suite;
   const isUnitTests = args[0] === 'tools/test.js' || suite === gate;
   if (isUnitTests && process.platform === 'linux') requireRoot('for the cases that `npm test` skips without it');
@@ -147,7 +153,7 @@ async function runSuite(suite, args, logFile) {
     env: { ...env, PATH: `${dirname(program)}${delimiter}${process.env.PATH}` },
     logFile,
     echo: chosen.length === 1,
-    timeoutMs: suiteTimeoutMs,
+    timeoutMs: commandTimeoutMs,
   });
   if (code !== 0) return `exited with ${code}`;
   // Other systems lack signals, namespaces or control groups.

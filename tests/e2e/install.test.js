@@ -14,7 +14,7 @@ import { pasted } from '../harness/shells.js';
 import { waitFor } from '../harness/wait.js';
 import { pathWith } from './packages/tools.js';
 
-// The gate uses bash and this machine's npm. The suite `installs` uses zsh and the newest npm.
+// The gate uses bash and this machine's npm. The suite `packages` uses zsh and the newest npm.
 const shell = process.env.TEST_ALL_INSTALLS ? 'zsh' : 'bash';
 if (process.env.TEST_ALL_INSTALLS) process.env.PATH = pathWith('npm12');
 
@@ -105,7 +105,7 @@ test('the package has no tests, simulator or sources', () => {
   );
 });
 
-// Each way builds the whole project, which takes too long for the gate. The suite `installs` sets this.
+// Each way builds the whole project, which takes too long for the gate. The suite `packages` sets this.
 if (process.env.TEST_ALL_INSTALLS) {
   test('npm pack', async (t) => {
     const cwd = await freshClone('pack');

@@ -54,7 +54,7 @@ export function choose(paths, suites, files) {
  */
 export function chooser(suites, files) {
   const ownFiles = new OwnFiles(files);
-  const own = new Map(suites.map((suite) => [suite, ownFiles.of(suite.args)]));
+  const own = new Map(suites.map((suite) => [suite, ownFiles.of(suite.commands.flat())]));
   const gate = ownFiles.of(files.paths.has('.ci/run') ? files.read('.ci/run').split(/\s+/) : []);
   return (path) => new Map(reasonsFor(path, own, gate));
 }
@@ -91,7 +91,7 @@ function reasonsFor(path, own, gate) {
 
   const folder = isTestCode ? suiteFolderOf(path, suites) : undefined;
   if (folder === undefined) return because(suites, 'no rule covers it');
-  const neighbors = suites.filter(({ args }) => args.some((arg) => arg.startsWith(folder)));
+  const neighbors = suites.filter(({ commands }) => commands.flat().some((arg) => arg.startsWith(folder)));
   return because(neighbors, `the suite is in ${folder}`);
 }
 
@@ -99,7 +99,7 @@ function reasonsFor(path, own, gate) {
 function suiteFolderOf(path, suites) {
   const folder = posix.dirname(path);
   if (folder.split('/').length < 3) return undefined;
-  const hasSuite = suites.some(({ args }) => args.some((arg) => arg.startsWith(`${folder}/`)));
+  const hasSuite = suites.some(({ commands }) => commands.flat().some((arg) => arg.startsWith(`${folder}/`)));
   return hasSuite ? `${folder}/` : suiteFolderOf(folder, suites);
 }
 

@@ -21,11 +21,11 @@ const contents = {
 };
 const files = { paths: new Set(Object.keys(contents)), read: (path) => contents[path] };
 const suites = [
-  { name: 'recipes', args: ['--test', 'tests/e2e/recipes.test.js'], needs: ['go'] },
-  { name: 'vm-power-xfs', args: ['tests/e2e/vm/run.js', 'power'], needs: [] },
-  { name: 'fuzzer', args: ['tests/chaos/fuzz/engine.test.js'], needs: [] },
-  { name: 'node24', args: ['tools/test.js'], needs: [] },
-  { name: 'raft-mutants', args: ['tools/raft-mutants.js'], needs: [] },
+  { name: 'recipes', commands: [['--test', 'tests/e2e/recipes.test.js']], needs: ['go'] },
+  { name: 'vm-power-xfs', commands: [['tests/e2e/vm/run.js', 'power']], needs: [] },
+  { name: 'fuzzer', commands: [['tools/other.js'], ['tests/chaos/fuzz/engine.test.js']], needs: [] },
+  { name: 'node24', commands: [['tools/test.js']], needs: [] },
+  { name: 'raft', commands: [['tests/differential/raft/twin.js']], needs: [] },
 ];
 const all = suites.map(({ name }) => name);
 
@@ -43,7 +43,7 @@ for (const [what, path, expected] of [
   ['a Go program', 'tests/go/twin/main.go', ['recipes']],
   ['the core', 'src/member/local/local-member.ts', all],
   ['a unit test of the core', 'src/member/local/local-member.test.ts', ['node24']],
-  ['a unit test that a suite runs', 'src/raft/log.test.ts', ['node24', 'raft-mutants']],
+  ['a unit test that a suite runs', 'src/raft/log.test.ts', ['node24', 'raft']],
   ['a test of the gate', 'tests/e2e/install.test.js', []],
   ['a file that no suite depends on', 'CONTRIBUTING.md', []],
   ['an unknown file', 'Makefile', all],
@@ -77,6 +77,6 @@ test('the description gives the first reasons, once for all suites that share th
   deepEqual(describe(choose(paths, [...suites, { ...suites[3], name: 'node26' }], files)), [
     'recipes\n    tests/e2e/worker.js: the suite loads it\n',
     `node24 node26\n${firstThree('unit tests cover it')}    and 1 more\n`,
-    `raft-mutants\n${firstThree('the suite runs these unit tests')}    and 1 more\n`,
+    `raft\n${firstThree('the suite runs these unit tests')}    and 1 more\n`,
   ]);
 });

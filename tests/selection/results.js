@@ -76,9 +76,9 @@ export class Results {
 
   /** @param {Suite} suite */
   #recordOf(suite) {
-    const { args, env, node, alone } = suite;
+    const { commands, env, node, alone } = suite;
     const inputs = this.#inputsOf(suite).map(({ path, hash }) => [path, hash]);
-    return join(this.#folderOf(suite), hashOf(JSON.stringify([args, env, node, alone, inputs])));
+    return join(this.#folderOf(suite), hashOf(JSON.stringify([commands, env, node, alone, inputs])));
   }
 
   /** @param {string} path */

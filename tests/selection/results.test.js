@@ -8,7 +8,7 @@ import { tempDir } from '../harness/scope.js';
 import { gate } from '../suites.js';
 import { Results } from './results.js';
 
-const [a, b] = ['a', 'b'].map((name) => ({ name, args: [`tests/e2e/${name}.test.js`], needs: [] }));
+const [a, b] = ['a', 'b'].map((name) => ({ name, commands: [[`tests/e2e/${name}.test.js`]], needs: [] }));
 const passed = { verdict: 'passed', seconds: 1 };
 
 function checkout(t) {
@@ -47,7 +47,7 @@ for (const [path, valid] of [
 test('a suite with other arguments has no result', (t) => {
   const { open } = checkout(t);
   open().record(a, passed);
-  const longer = { ...a, args: [...a.args, '--rounds=2'] };
+  const longer = { ...a, commands: [[...a.commands[0], '--rounds=2']] };
   equal(open([longer, b]).verdictOf(longer), 'not run');
 });
 

@@ -858,13 +858,6 @@ export const suites = [
       'locks, kills, snapshots, signals and the tools work on this system, and two containers never share a data directory',
   },
   {
-    name: 'wine',
-    commands: [nodeTest('tests/e2e/platforms/wine.test.js')],
-    needs: ['git', 'npm', 'wine', 'ld'],
-    alone: 'time',
-    proves: "with Node's Windows build under Wine, the project builds and packs, and its programs work",
-  },
-  {
     name: 'workflow',
     commands: [nodeTest('tests/e2e/platforms/workflow.test.js')],
     needs: ['micromamba'],

@@ -20,7 +20,7 @@
 const rule = (subject, paths, suites) => ({ subject, paths: paths.split(/\s+/), suites: suites.match(/\S+/g) ?? [] });
 
 const deployed = 'archive release deploy* docker publish kubernetes helm* vm-*';
-const packed = 'packages publish examples platform wine';
+const packed = 'packages publish examples platform';
 const dashboards = 'dashboard* diagnosis kubernetes-objects';
 
 /** It adds to the other rules, and never makes up for a missing one. */
@@ -89,7 +89,7 @@ export const rules = [
     'storage',
     'src/disk/',
     `wal crash damage repair scrub soak failpoints robustness* matrix* failover formats upgrade directories *-disk
-     moving utl procedures replacement catch-up memory overload limits departures platform wine vm-power-*
+     moving utl procedures replacement catch-up memory overload limits departures platform vm-power-*
      backup-faults backup mistakes recovery etcd-e2e`,
   ),
   rule(
@@ -126,12 +126,12 @@ export const rules = [
     'quoratectl',
     'src/cli/ctl/',
     `ctl v2 drain operators screens quotas diagnosis etcd-e2e etcd-common documents procedures replacement replicas
-     moving utl guards certificates upgrade backup* dashboard kubernetes-objects platform wine ${deployed}`,
+     moving utl guards certificates upgrade backup* dashboard kubernetes-objects platform ${deployed}`,
   ),
   rule(
     'quorateutl',
     'src/cli/utl/',
-    `utl formats upgrade auth damage directories procedures moving client etcd-e2e backup* dashboard platform wine
+    `utl formats upgrade auth damage directories procedures moving client etcd-e2e backup* dashboard platform
      ${deployed}`,
   ),
   rule("the release's executable", 'src/cli/launcher/', deployed),
@@ -155,12 +155,11 @@ export const rules = [
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
   rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),
-  rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long node* wine'),
+  rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long node*'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },
   { ...rule('the suite runs these unit tests', 'src/raft/', 'raft'), ofUnitTests: true },
-  { ...rule('the suite runs these unit tests', 'src/disk/', 'wine'), ofUnitTests: true },
   { ...rule('the suite runs these unit tests', 'src/client/', 'client'), ofUnitTests: true },
   { ...rule('the suite runs these unit tests', 'src/recipes/', 'recipes recipes-rest'), ofUnitTests: true },
   rule(

@@ -1,8 +1,8 @@
 // @ts-check
-/** The matrix in words: each cell for the terminal, and all of them as the manual's tables. */
+/** A cell's figures and outcomes, as lines for the terminal. */
 import { ok } from 'node:assert/strict';
 import { everyone, othersOf, requests, select, timesOf } from './recording.js';
-import { doctorsMistakesOf, failoverOf, failuresOf, harmsOf, problemsOf } from './verdict.js';
+import { failoverOf, failuresOf, harmsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
 /** @import { Recording } from './recording.js' */
@@ -38,71 +38,6 @@ export function linesOf(cell, recordings) {
     ].join(', ');
     return `${name.padEnd(18)} ${times.join(' ')} ${counts}; ${summaryOf(harmsOf(cell, recording))}`;
   });
-}
-
-/** The manual's tables by name, each with its columns after the fault and the victim. */
-const columns = {
-  outcomes: ['verdict', 'Quorate', 'etcd'],
-  outages: requests,
-  recovery: ['lock', 'expiry', 'recovery', 'leader changes'],
-  losses: ['leases lost on other members', 'leases lost on the victim', 'failed requests', 'stalled watches'],
-  mixed: ['Quorate leads', 'etcd leads'],
-};
-
-/**
- * Replaces what stands between comments such as `<!-- table: outages -->` and `<!-- end -->`.
- *
- * @param {string} page
- * @param {{ cell: Cell, recordings: Record<string, Recording> }[]} results
- */
-export function withTables(page, results) {
-  const rows = results.map(({ cell, recordings }) => rowOf(cell, recordings));
-  return Object.entries(columns).reduce((text, [name, figures]) => {
-    const head = ['fault', 'victim', ...figures];
-    const measured = rows.filter((row) => figures.some((column) => row[column]));
-    const lines = [head, head.map(() => '---'), ...measured.map((row) => head.map((column) => row[column] ?? ''))];
-    const place = new RegExp(`(?<=<!-- table: ${name} -->).*?(?=<!-- end -->)`, 's');
-    ok(place.test(text), `the page has no table named ${name}`);
-    return text.replace(place, `\n\n${lines.map((line) => `| ${line.join(' | ')} |\n`).join('')}\n`);
-  }, page);
-}
-
-/**
- * @param {Cell} cell
- * @param {Record<string, Recording>} recordings
- * @returns {Record<string, string | undefined>} The text of each column.
- */
-function rowOf(cell, recordings) {
-  const { etcd, quorate, ...mixed } = recordings;
-  ok(etcd && quorate);
-  const others = othersOf(cell);
-  const theirs = timesOf(etcd, others);
-  /** @type {(ms?: number, etcdMs?: number) => string} */
-  const marked = (ms = 0, etcdMs = 0) => (isSlow(ms, etcdMs) ? `**${seconds(ms)}**` : seconds(ms));
-  const times = Object.entries(timesOf(quorate, others)).map(([kind, ms]) => [
-    kind,
-    `${marked(ms, theirs[kind])} / ${seconds(theirs[kind] ?? 0)}`,
-  ]);
-  /** @param {(recording: Recording) => number | undefined} count */
-  const pair = (count) => (count(quorate) === undefined ? '' : `${count(quorate)} / ${count(etcd)}`);
-  const [quorateLeads, etcdLeads] = Object.values(mixed).map((each) =>
-    marked(timesOf(each, others).write, theirs.write),
-  );
-  return {
-    fault: cell.fault.title,
-    victim: cell.role,
-    verdict: problemsOf(cell, recordings).length > 0 ? '**fails**' : cell.fault.isBenchmark ? 'benchmark' : 'passes',
-    Quorate: summaryOf([...harmsOf(cell, quorate), ...doctorsMistakesOf(quorate)]),
-    etcd: summaryOf(harmsOf(cell, etcd)),
-    ...Object.fromEntries(times),
-    'leader changes': cell.role === 'all' ? '' : pair((each) => each.leaderChanges),
-    'leases lost on other members': pair((each) => leasesLost(cell, each)[0]),
-    'leases lost on the victim': pair((each) => leasesLost(cell, each)[1]),
-    'failed requests': pair((each) => failoverOf(each).failed),
-    'stalled watches': pair((each) => failoverOf(each).silent),
-    'Quorate leads': quorateLeads,
-    'etcd leads': etcdLeads,
-  };
 }
 
 /**

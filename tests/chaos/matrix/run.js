@@ -1,10 +1,9 @@
 // @ts-check
 /** The fault matrix: the same faults on Go etcd, on Quorate and on mixed clusters. See docs/reference/faults.md. */
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { tool } from '../../../tools/run.js';
 import { run } from '../../harness/processes.js';
 import { goProgram, root } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
@@ -12,19 +11,17 @@ import { shippedNode } from '../../harness/shipped.js';
 import { buildEtcdWithOwnClock } from './clock.js';
 import { cells, commonCells } from './faults.js';
 import { recordingsFile } from './recording.js';
-import { linesOf, withTables } from './report.js';
+import { linesOf } from './report.js';
 import { problemsOf } from './verdict.js';
 
 /** @import { Cell } from './faults.js' */
 
-const usage = `usage: node tests/chaos/matrix/run.js [--resume] [--write] [CELL | FAULT | leader | follower | learner | all | common | rare]...
+const usage = `usage: node tests/chaos/matrix/run.js [--resume] [CELL | FAULT | leader | follower | learner | all | common | rare]...
 
   --resume  judge the cells that are recorded in tmp/matrix without running them again
-  --write   put the tables into the manual, once every cell is recorded
 
 cells: ${cells.map(({ name }) => name).join(' ')}`;
 const goPrograms = ['etcd', 'cloud', 'cluster/users'];
-const page = join(root, 'docs', 'reference', 'fault-measurements.md');
 
 /** @type {(cell: Cell) => string} */
 const folderOf = ({ name }) => join(root, 'tmp', 'matrix', name);
@@ -33,7 +30,7 @@ const isRecorded = (cell) => existsSync(join(folderOf(cell), recordingsFile));
 /** @type {(cell: Cell) => Record<string, import('./recording.js').Recording>} */
 const recordingsOf = (cell) => JSON.parse(readFileSync(join(folderOf(cell), recordingsFile), 'utf8'));
 
-const { chosen, resume, write } = readOptions();
+const { chosen, resume } = readOptions();
 const due = chosen.filter((cell) => !(resume && isRecorded(cell)));
 if (due.length > 0) prepare();
 console.log("Times are seconds, on the members without the fault. A * marks more than 1.5 times etcd's.");
@@ -44,11 +41,11 @@ for (const cell of chosen) {
   const recordings = errors.length === 0 ? recordingsOf(cell) : undefined;
   const problems = recordings ? problemsOf(cell, recordings) : errors;
   if (problems.length > 0) failed.push(cell.name);
-  console.log(problems.length === 0 ? `ok ${cell.name}` : `FAILED ${cell.name}: see ${relative('', folderOf(cell))}`);
+  const named = `${cell.name} (${cell.fault.title})`;
+  console.log(problems.length === 0 ? `ok ${named}` : `FAILED ${named}: see ${relative('', folderOf(cell))}`);
   for (const line of recordings ? linesOf(cell, recordings) : []) console.log(`  ${line}`);
   for (const problem of problems) console.log(`  ! ${problem}`);
 }
-if (write) writeTable();
 if (failed.length > 0) console.log(`\nto run the failed cells: node tests/chaos/matrix/run.js ${failed.join(' ')}`);
 console.log(`matrix: ${chosen.length - failed.length} passed, ${failed.length} failed`);
 process.exitCode = failed.length === 0 ? 0 : 1;
@@ -59,7 +56,7 @@ function readOptions() {
     [name, ...name.split('.'), commonCells.includes(name) ? 'common' : 'rare'].includes(word);
   try {
     const { values, positionals: words } = parseArgs({
-      options: { resume: { type: 'boolean' }, write: { type: 'boolean' }, help: { type: 'boolean' } },
+      options: { resume: { type: 'boolean' }, help: { type: 'boolean' } },
       allowPositionals: true,
     });
     if (values.help) {
@@ -95,13 +92,4 @@ async function record(cell) {
   const env = { TEST_BUILT: goPrograms.join() };
   const { code, stdout, stderr } = await run(['unshare', '--net', '--mount', ...node], { env });
   return code === 0 ? [] : [stdout + stderr];
-}
-
-function writeTable() {
-  const missing = cells.filter((cell) => !isRecorded(cell));
-  if (missing.length > 0) throw new Error(`the table also needs ${missing.map(({ name }) => name).join(' ')}`);
-  const results = cells.map((cell) => ({ cell, recordings: recordingsOf(cell) }));
-  writeFileSync(page, withTables(readFileSync(page, 'utf8'), results));
-  tool('biome', ['format', '--write', page]);
-  console.log('check that the summary in docs/reference/faults.md still matches the tables');
 }

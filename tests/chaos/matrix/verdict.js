@@ -176,7 +176,7 @@ function brokenPromisesOf(cell, recording) {
  *
  * @param {Recording} recording
  */
-export function doctorsMistakesOf(recording) {
+function doctorsMistakesOf(recording) {
   const { doctorDuring, doctorAfter } = recording;
   if (doctorDuring === undefined || doctorAfter === undefined) return ['doctor did not run'];
   const late = settled(recording);

@@ -1,10 +1,9 @@
 // Proves: the matrix fails each bad outcome that etcd does not share, and lost data or a wrong probe in any case.
 import { deepEqual, ok } from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { cells, commonCells } from './faults.js';
 import { everyone, failover, requests } from './recording.js';
-import { withTables } from './report.js';
+import { linesOf } from './report.js';
 import { problemsOf } from './verdict.js';
 
 const event = (kind, member, atMs, error) => ({ kind, member, atMs, tookMs: 1, ...(error && { error }) });
@@ -86,15 +85,15 @@ test('each common cell exists', () => {
     );
 });
 
-test("each of the manual's tables is replaced with the results", () => {
-  const page = readFileSync(new URL('../../../docs/reference/fault-measurements.md', import.meta.url), 'utf8');
+test("the report has each cluster's times, lost leases and failed requests", () => {
   const plus = [event('leaseLost', 0, 9000), event('read', failover, 9000, 'timeout')];
   const recordings = { etcd: recording(), quorate: recording({ plus }) };
-  const written = withTables(page, [{ cell: { role: 'follower', fault: { title: 'paused' } }, recordings }]);
-  deepEqual(written.match(/^\| (?!fault|---).*/gm), [
-    '| paused | follower | **fails** | ok | ok |',
-    '| paused | follower | 0.5 / 0.5 | 0.5 / 0.5 | 0.5 / 0.5 | 0.5 / 0.5 |',
-    '| paused | follower | 3.0 / 3.0 | 6.0 / 6.0 | 0.5 / 0.5 | 0 / 0 |',
-    '| paused | follower | 0 / 0 | 1 / 0 | 1 / 0 | 0 / 0 |',
-  ]);
+  const times = 'write 0.5 read 0.5 watch 0.5 renewal 0.5 lock 3.0 expiry 6.0 recovery 0.5';
+  deepEqual(
+    linesOf({ role: 'follower', fault: {} }, recordings).map((line) => line.replace(/ +/g, ' ')),
+    [
+      `etcd ${times} failed 0, leases lost 0+0, leaders 0, failover 0+0; ok`,
+      `quorate ${times} failed 0, leases lost 0+1, leaders 0, failover 1+0; ok`,
+    ],
+  );
 });

@@ -10,34 +10,51 @@ import type { UploadDeps } from './deps.js';
 import { anchorAfter } from './log-reader.js';
 import { LogGap } from './segment-records.js';
 
-/** `unknown`: the file has no anchor, or this member may be behind. `LogGap`: the entries to compare are missing. */
-export type Ancestry = 'ours' | 'foreign' | 'unknown' | LogGap;
+/**
+ * How a change file relates to this member's log.
+ *
+ * - `ours`: the log has the same entries.
+ * - `diverged`: the file was written by a cluster with another history, such as a copy of this one.
+ * - `unknown`: the file has no `Anchor` to compare, or this member may not have its entries yet.
+ * - a `LogGap`: the log no longer has the entries to compare.
+ */
+export type Ancestry = 'ours' | 'diverged' | 'unknown' | LogGap;
 
 const readBytes = 4 << 20;
 
-/** Compares a file with the log. Fetch `position` after listing the file, so that our own files are never ahead. */
+/**
+ * Compares a file with the log.
+ *
+ * The caller must list the file first, and fetch `position` afterwards. A file that is ahead of a position confirmed by
+ * the leader then cannot be this cluster's. In the other order, we could fetch index 100, another member could upload
+ * the entries up to 105, and we would take its file for a copy's.
+ */
 export async function ancestryOf(deps: UploadDeps, position: Position, file: StoredChanges): Promise<Ancestry> {
-  if (position.index < file.index) return position.confirmedMs === 0 ? 'unknown' : 'foreign';
+  if (position.index < file.index) return position.confirmedMs === 0 ? 'unknown' : 'diverged';
   if (file.anchor.index === 0) return 'unknown';
-  // Compare the entries too, because a VM clone repeats request IDs. For an unreadable file, the anchor must do.
+  // The anchor in the file's name is not enough. A clone of a running VM continues with the same request IDs, so it can
+  // have a different request under the same index and ID. Compare the entries too, unless the file is unreadable.
   const stored = file.first > file.index ? undefined : await deps.repository.readChanges(file).catch(() => undefined);
   let anchor = noAnchor;
   try {
     for (const reader = deps.readLog(file.anchor.index - 1); reader.index < file.index;) {
       const entries = reader.read(position, file.index, readBytes);
-      if (entries.some((entry) => differs(entry, stored?.entries[entry.index - file.first]))) return 'foreign';
+      if (entries.some((entry) => differs(entry, stored?.entries[entry.index - file.first]))) return 'diverged';
       anchor = anchorAfter(anchor, entries);
     }
   } catch (cause) {
     if (cause instanceof LogGap) return cause;
     throw cause;
   }
-  return anchor.index === file.anchor.index && anchor.id === file.anchor.id ? 'ours' : 'foreign';
+  return anchor.index === file.anchor.index && anchor.id === file.anchor.id ? 'ours' : 'diverged';
 }
 
 /** Whether two entries conflict. Empty stored data matches anything, as logins and skipped entries are stripped. */
-const differs = (own: Entry, stored: Entry | undefined): boolean =>
-  stored !== undefined && (own.term !== stored.term || (stored.data.length > 0 && !equalBytes(own.data, stored.data)));
+function differs(own: Entry, stored: Entry | undefined): boolean {
+  if (stored === undefined) return false;
+  if (own.term !== stored.term) return true;
+  return stored.data.length > 0 && !equalBytes(own.data, stored.data);
+}
 
 const confirmTimeoutMs = 500;
 
@@ -48,9 +65,9 @@ const confirmTimeoutMs = 500;
 export async function compareWithLog(
   deps: UploadDeps,
   files: readonly StoredChanges[],
-): Promise<'foreign' | 'pending' | 'accepted'> {
+): Promise<'diverged' | 'pending' | 'accepted'> {
   if (files.length === 0) return 'accepted';
   const position = await deps.member.position(confirmTimeoutMs);
-  for (const file of files) if ((await ancestryOf(deps, position, file)) === 'foreign') return 'foreign';
+  for (const file of files) if ((await ancestryOf(deps, position, file)) === 'diverged') return 'diverged';
   return files.some(({ index }) => index > position.index) ? 'pending' : 'accepted';
 }

@@ -1,4 +1,9 @@
-/** Appends the entries that the member has applied to a chain. */
+/**
+ * Appends the entries that the member has applied to a chain, as change files.
+ *
+ * Each file also stores marks, which say when the member reached an index, and the chain's coverage: the periods to
+ * which it can be restored. See `coverage.ts`.
+ */
 import { requestField } from '../../apply/request-field.js';
 import { noBytes } from '../../base/bytes.js';
 import { entryRef } from '../../member/applying/entry-ref.js';
@@ -29,7 +34,7 @@ export class ChangeWriter {
   /** The chain restores nothing before this entry, so older coverage is dropped. */
   oldestIndex = 0;
   #coverage: readonly Span[];
-  /** The target position of a backlog that spans several files. */
+  /** The position to reach, while the entries up to it take more than one file. */
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
   /** The promise of the latest `save`, which the next one waits for. */
   #saving: Promise<unknown> = Promise.resolve();
@@ -37,6 +42,7 @@ export class ChangeWriter {
   readonly #others: OtherWriters;
   readonly #reader: EntryReader;
   readonly #request = new InternalRaftRequest();
+  /** The values of `--skip-entries`, by index. */
   readonly #skipped: ReadonlyMap<number, string>;
 
   constructor(deps: UploadDeps, { name, info }: NamedChain, head: ChangeSpan, coverage: readonly Span[]) {
@@ -47,7 +53,7 @@ export class ChangeWriter {
     this.#coverage = coverage;
     this.#others = new OtherWriters(deps, head);
     this.#reader = deps.readLog(head.index);
-    this.#skipped = new Map(deps.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
+    this.#skipped = new Map(deps.settings.skipped.map((ref) => [Number.parseInt(ref, 10), ref]));
   }
 
   /** Whether this writer has recently sent or checked the file. */
@@ -87,11 +93,10 @@ export class ChangeWriter {
     const slicesPerFile = (this.#deps.canThrottle() ? throttledFileBytesMax : fileBytesMax) / sliceBytes;
     const entries: Entry[] = [];
     let { anchor } = this.head;
-    for (
-      let slices = 0, bytes = 0;
-      slices < slicesPerFile && bytes < fileBytesMax && this.#reader.index < position.index;
-      slices++
-    ) {
+    let slices = 0;
+    let bytes = 0;
+    const fileHasSpace = () => slices < slicesPerFile && bytes < fileBytesMax;
+    for (; fileHasSpace() && this.#reader.index < position.index; slices++) {
       const slice = this.#reader.read(position, position.index, sliceBytes);
       anchor = anchorAfter(anchor, slice);
       for (const entry of slice) {
@@ -109,11 +114,14 @@ export class ChangeWriter {
     const { head } = this;
     const [first, index] = [head.index + 1, head.index + entries.length];
     const candidates = timeline.filter((mark) => mark.index <= index);
+    // Drop the spans that end before the oldest snapshot. The last span stays, because new marks extend it.
     const kept = this.#coverage.filter(({ to }, at, all) => to.index >= this.oldestIndex || at === all.length - 1);
     const { spans, added } = extendCoverage(kept, candidates);
     if (entries.length === 0 && added.size === 0) return false;
     const endMark = timeline.find((mark) => mark.index >= index);
     const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans);
+    // Only a mark that extends the coverage is stored with its period. The other marks of these entries are stored
+    // without one, so that a restore can still compare its revision with theirs.
     const marks = candidates
       .filter((mark) => added.has(mark) || mark.index >= first)
       .map((mark) => (added.has(mark) ? mark : untimed(mark)));
@@ -127,7 +135,9 @@ export class ChangeWriter {
       anchor,
       sequence: added.size === 0 ? 0 : Math.max(head.sequence, this.#others.sequence) + 1,
     };
-    // Record the file before the upload, because a failed upload may still reach the store.
+    // Record the file before the upload. If the store saves it and only the response is lost, `knows` must still
+    // recognize it. Otherwise a later search could not tell it from a copy's file, once the log has dropped its
+    // entries.
     this.#others.recordWrite(span);
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
@@ -135,7 +145,10 @@ export class ChangeWriter {
     return true;
   }
 
-  /** Whether to omit an entry. Logins are omitted, because they change no stored data and contain a live token. */
+  /**
+   * Whether to store an entry without its data. That applies to the entries of `--skip-entries`, and to logins, which
+   * change no stored data and contain a live token.
+   */
   #isOmitted(entry: Entry): boolean {
     if (entry.type !== entryType.normal) return false;
     if (this.#skipped.has(entry.index) && this.#skipped.get(entry.index) === entryRef(entry)) return true;

@@ -50,7 +50,8 @@ export class LogReader {
       return this.#read(applied, lastIndex, bytesMax);
     } catch (cause) {
       if (!isResumed || !(cause instanceof LogGap)) throw cause;
-      // A segment may have been removed after its last entry was read, but before its end was seen.
+      // The gap may not be real. If the last call returned a segment's last entry, the reader is still in that segment,
+      // and the member may have purged it since. Look for the segment of the next entry before giving up.
       this.#records = undefined;
       this.#pending = [];
       this.#committed = 0;
@@ -60,7 +61,8 @@ export class LogReader {
 
   #read(applied: AppliedEntry, lastIndex: number, bytesMax: number): Entry[] {
     this.#records ??= new SegmentRecords(this.#folder, this.index + 1);
-    // Read-ahead data is valid only up to the index that was applied when it was read.
+    // The buffered chunk is valid only up to the entry that was applied when it was read. Beyond that entry, it may
+    // have caught a write in progress, which would now look like damage or like the end of the segment.
     if (applied.index !== this.#appliedIndex) this.#records.refresh();
     this.#appliedIndex = applied.index;
     let count = 0;
@@ -90,13 +92,14 @@ export class LogReader {
       if (typeof state !== 'number') this.#committed = Math.max(this.#committed, state.commit);
     } else if (type === recordType.snapshot) {
       const { index = 0, term } = decodeSnapshotRecord(bytes, start, end) ?? {};
-      // A snapshot without a matching entry came from the leader, so the log has a gap. Local snapshots always match an
-      // entry.
+      // A snapshot that the member took itself has the index and term of an entry in its log. Any other came from the
+      // leader, in place of entries that this member never received, so the backup cannot get them from this log.
       if (index > this.index && this.#pending[index - this.index - 1]?.term !== term)
         throw new LogGap(`this member received a snapshot in place of the entries up to ${index}`);
     }
   }
 
+  /** Appends an entry. As in Raft, an entry with an earlier index replaces the pending entries from that index on. */
   #add(entry: Entry): void {
     const at = entry.index - this.index - 1;
     if (at > this.#pending.length) throw new LogGap(`the log does not have entry ${entry.index - 1}`);

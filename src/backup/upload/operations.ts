@@ -5,7 +5,7 @@ import { errorText } from '../../base/error-text.js';
 import type { BackupContents } from '../../base/metrics/backup-counters.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
 import { BackupError, catchDamage, Fork } from '../errors.js';
-import type { HistoryPoint } from '../format/names.js';
+import type { ChangeSpan, HistoryPoint } from '../format/names.js';
 import { timesOf } from '../inventory.js';
 import type { NamedChain } from '../repository.js';
 import { checkFork } from '../restore/file-set.js';
@@ -32,12 +32,15 @@ const gapsShown = 10;
 export class Operations {
   readonly #deps: UploadDeps;
   readonly #retention: Retention;
-  /** Chains of other members that were found in this member's location. */
-  readonly #visible = new Set<string>();
+  /** The uploaders' chains that were found in this member's location. Other members may back up to another one. */
+  readonly #chainsInLocation = new Set<string>();
   #writer: ChangeWriter | undefined;
   #isPrepared = false;
-  /** The pairs of files after this snapshot that earlier inspections found to match. */
-  #compared: { readonly snapshot: string; readonly agreed: MatchingPairs } | undefined;
+  /**
+   * Overlapping change files that earlier inspections found to agree, so that they are not downloaded again. An
+   * inspection compares only the files after the newest snapshot, so a new snapshot resets this.
+   */
+  #forkCheckCache: { readonly snapshot: string; readonly matchingPairs: MatchingPairs } | undefined;
 
   constructor(deps: UploadDeps) {
     this.#deps = deps;
@@ -77,7 +80,13 @@ export class Operations {
     }
   }
 
-  /** Verifies a chain. A file that was unreadable only because of an outage does not count as damage. */
+  /**
+   * Verifies a chain, without mistaking an outage of the store for damage.
+   *
+   * If the store stops serving reads during a verification, an intact file looks unreadable, and the uploader would
+   * abandon a good chain. So the file counts as damaged only if the store serves a test file and still fails on this
+   * one.
+   */
   async #verify(chain: string, index: number): Promise<VerifyResult> {
     const { repository } = this.#deps;
     const result = await this.#deps.verify(chain, index);
@@ -110,6 +119,7 @@ export class Operations {
     }
   }
 
+  /** Polls the other members, and checks whether one of them has begun a chain that replaces this member's. */
   async #survey(ownChain: string): Promise<UploadResult> {
     const { member, repository } = this.#deps;
     const survey = await member.survey();
@@ -119,14 +129,17 @@ export class Operations {
       repository.store.prepare(others.length > 0);
     }
     const chains = others.filter(({ isWorking }) => isWorking).map(({ chain }) => chain);
-    for (const chain of chains)
-      if (chain === ownChain || this.#visible.has(chain) || (await repository.hasInfo(chain))) this.#visible.add(chain);
-    const visible = chains.filter((chain) => this.#visible.has(chain));
+    for (const chain of chains) {
+      const isKnownToExist = chain === ownChain || this.#chainsInLocation.has(chain);
+      if (isKnownToExist || (await repository.hasInfo(chain))) this.#chainsInLocation.add(chain);
+    }
+    const chainsInLocation = chains.filter((chain) => this.#chainsInLocation.has(chain));
     const otherChains: NamedChain[] = [];
     if (ownChain === this.#writer?.chain)
-      for (const name of visible) if (name !== ownChain) otherChains.push({ name, info: await repository.info(name) });
+      for (const name of chainsInLocation)
+        if (name !== ownChain) otherChains.push({ name, info: await repository.info(name) });
     const isSuperseded = otherChains.some(({ info }) => info?.follows === ownChain) || hasForked(ownChain, otherChains);
-    return { kind: 'surveyed', survey, visible, isSuperseded };
+    return { kind: 'surveyed', survey, chainsInLocation, isSuperseded };
   }
 
   #opened({ writer, end }: Continuation): UploadResult {
@@ -134,6 +147,7 @@ export class Operations {
     return { kind: 'opened', chain: writer.chain, index: writer.head.index, end };
   }
 
+  /** Reads a chain from the store, to learn how far it can be restored and whether it has forked or been replaced. */
   async #inspect(name: string): Promise<Inspection> {
     const { member, repository } = this.#deps;
     const chain = await readChain(repository, name);
@@ -141,18 +155,19 @@ export class Operations {
       this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
       this.#writer.info = chain.info ?? this.#writer.info;
     }
-    // The chain cannot be continued, but rewriting `chain.json` restores its link to earlier chains.
+    // `chain.json` is missing or damaged, so the chain will be abandoned. Rewrite the file all the same. It holds the
+    // only link to the earlier chains, which would otherwise look like the backup of another cluster.
     if (chain.info === undefined && chain.head !== undefined) await this.#rewriteInfo(name);
     const others = await chainsOfCluster(this.#deps, [name, chain.info?.follows]);
     const isSuperseded = others.some(({ info }) => info?.follows === name);
     const { head } = chain;
-    const isChecked = head === undefined || (this.#writer?.chain === name && this.#writer.knows(head));
+    const hasUnknownHead = head !== undefined && !this.#writerKnows(name, head);
     const forkError = await this.#findForkError(chain);
-    const isForked =
-      forkError !== undefined ||
-      hasForked(name, others) ||
-      (!isChecked && (await compareWithLog(this.#deps, [head])) === 'foreign');
-    // Only overlapping files locate a fork. Without them no point is trusted, as a clone may have written the latest.
+    const isKnownFork = forkError !== undefined || hasForked(name, others);
+    // A copy that continues the chain of an idle cluster overlaps none of our files. Only our log reveals that fork.
+    const isForked = isKnownFork || (hasUnknownHead && (await compareWithLog(this.#deps, [head])) === 'diverged');
+    // If overlapping files disagree, the chain is restorable up to their first difference. If the fork was found in
+    // another way, we cannot tell where the copy's files begin, so we report no restorable point.
     const restorable = isForked ? forkError?.fork.before : chain.tail?.end;
     return {
       chain,
@@ -165,13 +180,18 @@ export class Operations {
     };
   }
 
+  /** Whether this member writes the chain, and has recently uploaded or checked the file. */
+  #writerKnows(chain: string, file: ChangeSpan): boolean {
+    return this.#writer?.chain === chain && this.#writer.knows(file);
+  }
+
   /** Returns the error if a fork would keep a restore from reaching the end of the chain. */
   async #findForkError(chain: Chain): Promise<ForkDamage | undefined> {
     const { tail } = chain;
     if (tail === undefined || tail.overlaps.length === 0) return undefined;
-    if (this.#compared?.snapshot !== tail.snapshot.path)
-      this.#compared = { snapshot: tail.snapshot.path, agreed: new Set() };
-    return checkFork(this.#deps.repository, chain, tail.end.index, this.#compared.agreed);
+    if (this.#forkCheckCache?.snapshot !== tail.snapshot.path)
+      this.#forkCheckCache = { snapshot: tail.snapshot.path, matchingPairs: new Set() };
+    return checkFork(this.#deps.repository, chain, tail.end.index, this.#forkCheckCache.matchingPairs);
   }
 
   /** Rewrites `chain.json` if possible. Some stores forbid overwriting files. */
@@ -187,7 +207,8 @@ export class Operations {
       for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
         if (piece.length > 0) yield piece;
     }
-    // Refresh `chain.json`, or any age-based lifecycle rule would eventually delete it.
+    // `chain.json` is as old as the chain, so a bucket's lifecycle rule that expires old objects would delete it while
+    // the chain is in use. Rewrite it with each snapshot but the first.
     if (this.#writer?.oldestIndex !== 0) await this.#rewriteInfo(chain);
     await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs);
     try {
@@ -205,8 +226,10 @@ export class Operations {
   }
 
   /**
-   * Uploads the entries up to `index`, ahead of the snapshot. A snapshot does not identify its history, so a restore
-   * needs these entries to detect a fork.
+   * Uploads the entries up to `index`, ahead of the snapshot at that index.
+   *
+   * A restore detects a fork by comparing change files, because a snapshot does not identify its history. If a copy of
+   * the cluster stored a snapshot without the entries before it, a restore could start from the copy's data unnoticed.
    */
   async #saveChanges(chain: string, index: number): Promise<void> {
     const writer = this.#writer;

@@ -13,14 +13,19 @@ import type { NamedChain } from '../repository.js';
 import { compareWithLog } from './ancestry.js';
 import type { UploadDeps } from './deps.js';
 
-/** Each check lists from this many of our own uploads ago, because another writer's upload may arrive late. */
+/**
+ * Each check lists the chain from this many of our own uploads ago. Files sort by index, so another writer's slow
+ * upload can appear behind files that we have written since. A listing from our newest file would miss it.
+ */
 const lookbackFiles = 8;
 
 export class OtherWriters {
   /** The highest sequence number seen in any file. */
   sequence = 0;
   readonly #deps: UploadDeps;
+  /** This writer's latest uploads, oldest first. */
   #own: ChangeSpan[];
+  /** Recent files that need no check: this writer's own, and those of others that did not conflict with the log. */
   #known: ChangeSpan[];
 
   constructor(deps: UploadDeps, head: ChangeSpan) {
@@ -43,11 +48,12 @@ export class OtherWriters {
     let coverage = own;
     const files = await newestFiles(this.#unknownFiles(chain));
     const comparison = await compareWithLog(this.#deps, files);
-    if (comparison === 'foreign') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
+    if (comparison === 'diverged') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
     for (const file of files) {
       const theirs = await readFirstCoverage(this.#deps.repository, [file]);
       if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
       this.sequence = Math.max(this.sequence, file.sequence);
+      // A `pending` file is ahead of our log, so it may still turn out to be a copy's. Check it again next time.
       if (comparison === 'accepted') this.#known.push(file);
     }
     return coverage;
@@ -56,7 +62,10 @@ export class OtherWriters {
   async *#unknownFiles(chain: NamedChain) {
     const { index = 0, sequence = 0 } = this.#own[0] ?? {};
     const known = new Set(this.#known.map(changesName));
-    for await (const file of this.#deps.repository.changes(chain, index))
-      if ((file.index > index || file.sequence >= sequence) && !known.has(changesName(file))) yield file;
+    for await (const file of this.#deps.repository.changes(chain, index)) {
+      // An idle cluster writes many files that end at the same index. Their sequence numbers order them.
+      const isRecent = file.index > index || file.sequence >= sequence;
+      if (isRecent && !known.has(changesName(file))) yield file;
+    }
   }
 }

@@ -37,7 +37,10 @@ export class Retention {
     this.#repository = repository;
   }
 
-  /** Returns the number of deleted snapshots and change files. If one cannot be deleted, it throws after trying the others. */
+  /**
+   * Deletes expired snapshots and change files, and returns their number. If one cannot be deleted, it throws after
+   * trying the others.
+   */
   async prune(current: string, period: RetentionPeriod): Promise<number> {
     const repository = this.#repository;
     const lineage: (NamedChain & { readonly snapshots: readonly StoredFile[] })[] = [];
@@ -51,15 +54,19 @@ export class Retention {
     );
     const chain = base && lineage.find(({ snapshots }) => snapshots.includes(base));
     if (base === undefined || chain === undefined) return 0;
-    const isFirst = chain === lineage.find(({ snapshots }) => snapshots.length > 0) && base === chain.snapshots[0];
-    // Keep the older snapshots unless the one that replaces them is intact.
-    if (!isFirst && !(await this.#isIntact(chain, base))) return 0;
+    const isOldestSnapshot =
+      chain === lineage.find(({ snapshots }) => snapshots.length > 0) && base === chain.snapshots[0];
+    // After the deletion, the oldest restore points depend on `base` alone. If it were truncated, or archived by a
+    // lifecycle rule, we would have deleted the snapshots from which those points could still be restored.
+    if (!isOldestSnapshot && !(await this.#isIntact(chain, base))) return 0;
     const deleter = new BatchDeleter(repository);
-    // Delete the oldest chain first, so that an interruption leaves the links intact.
+    // Delete the oldest chain first. Each chain is found through the `chain.json` of its successor, so if we deleted a
+    // newer one and then crashed, no later run would find the older ones.
     for (const older of lineage.slice(0, lineage.indexOf(chain)))
       await deleter.deleteChain(older).catch((cause: unknown) => deleter.recordFailure(cause));
     await deleter.deleteSnapshots(chain.snapshots.slice(0, chain.snapshots.indexOf(base)));
-    // On an idle cluster, each file supersedes the previous one.
+    // An idle cluster keeps writing files that end at the index of `base` and only record that time has passed. By
+    // index alone they would never expire, so they expire by age.
     const isExpired = ({ index, timeMs }: StoredChanges) =>
       index < base.index || (index === base.index && timeMs < period.keepFromMs - dayMs);
     const oldestIndex = chain.snapshots[0]?.index ?? 0;
@@ -78,6 +85,7 @@ export class Retention {
     const repository = this.#repository;
     const { path } = snapshot;
     if ((await repository.probe(snapshot).catch(catchDamage)) instanceof Damage) return false;
+    // The snapshot cannot be read with the current key, so it has to be enough that it exists.
     if (info?.keyId !== (repository.key?.id ?? '')) return true;
     const read = async (): Promise<undefined> => {
       for await (const _ of repository.readSnapshot(snapshot));
@@ -143,7 +151,7 @@ export class BatchDeleter {
     const { name } = chain;
     const records: string[] = [];
     for await (const entry of store.list(`${name}/`)) records.push(`${name}/${entry.name}`);
-    // The chain may already be deleted, because its successor keeps linking to it.
+    // An earlier run may have deleted the chain. Its successor still names it, so later runs come here again.
     if (records.length === 0) return store.removeFolder(`${name}/`);
     const snapshots = await repository.snapshots(name);
     await this.deleteSnapshots(snapshots);

@@ -23,9 +23,9 @@ import {
   unreadText,
 } from '../chain.js';
 import { BackupError, Unreadable } from '../errors.js';
-import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
+import { type Anchor, type ChangeSpan, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
-import { backupFormat, type NamedChain, type Repository } from '../repository.js';
+import { backupFormat, type ChainInfo, type NamedChain, type Repository } from '../repository.js';
 import type { BrokenChain, KnownChain, NewChainCause, RestorableEnd } from '../uploader/protocol.js';
 import { ancestryOf } from './ancestry.js';
 import { ChangeWriter } from './change-writer.js';
@@ -49,14 +49,15 @@ interface SearchHints {
   readonly writer: ChangeWriter | undefined;
 }
 
-/** The last chain of a history. */
+/** The newest chain of a history. A history is a series of chains in which each names the previous one. */
 interface Candidate {
   readonly name: string;
   /** A running member has written one of the history's chains. */
   readonly isKnown: boolean;
   /** The last entry that a running member has saved in the history. */
   readonly savedIndex: number;
-  readonly isClosed: boolean;
+  /** The chain is known to have forked, so no member may add to it. */
+  readonly isForked: boolean;
 }
 
 interface Assessment {
@@ -69,20 +70,21 @@ interface Assessment {
 const confirmTimeoutMs = 5000;
 const readBytes = 4 << 20;
 
-/** Finds a chain to continue. */
+/** Returns a writer for the chain to continue, or the reason why a new chain is needed. */
 export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<SearchResult> {
   const { known, broken } = hints;
   const chains = await chainsOfCluster(deps);
+  // This member has found the fork, but no new chain records it yet.
+  const newlyForked = broken?.reason === forkText ? broken.chain : undefined;
   const candidates = historiesOf(chains).flatMap((history) => {
     const saved = known
       .filter(({ chain }) => history.some(({ name }) => name === chain))
       .map((each) => each.savedIndex);
     const [isKnown, savedIndex] = [saved.length > 0, Math.max(0, ...saved)];
-    const isClosed = ({ name }: NamedChain) =>
-      hasForked(name, chains) || (name === broken?.chain && broken.reason === forkText);
-    return history.slice(-1).map((last) => ({ name: last.name, isKnown, savedIndex, isClosed: isClosed(last) }));
+    const isForked = ({ name }: NamedChain) => name === newlyForked || hasForked(name, chains);
+    return history.slice(-1).map((last) => ({ name: last.name, isKnown, savedIndex, isForked: isForked(last) }));
   });
-  const isPreferred = ({ isKnown, isClosed }: Candidate) => isKnown && !isClosed;
+  const isPreferred = ({ isKnown, isForked }: Candidate) => isKnown && !isForked;
   const preferred = candidates.filter(isPreferred);
   const others = candidates.filter((each) => !isPreferred(each)).sort((a, b) => (a.name < b.name ? -1 : 1));
   const assessments: Assessment[] = [];
@@ -113,40 +115,58 @@ export async function chainsOfCluster(
   return chains;
 }
 
+/**
+ * Decides whether this member can continue a chain. It first proves that the chain is ours, and then that it is intact.
+ */
 async function assess(
   deps: UploadDeps,
   candidate: Candidate,
   { broken, writer: last }: SearchHints,
 ): Promise<Assessment> {
-  const { name, isKnown, savedIndex, isClosed } = candidate;
+  const { name, isKnown, savedIndex, isForked } = candidate;
   const chain = await readChain(deps.repository, name);
   const [head, end] = [chain.head, chain.tail?.end];
   const sharedIndex = head?.anchor.index ?? 0;
-  const unusable = (reason: string, kin: 'ours' | 'ancestor' | 'unrelated', lacksLog = false): Assessment => ({
-    found: { previous: name, isOurs: kin === 'ours', reason, lacksLog, end: kin === 'ours' ? end : undefined },
-    sharedIndex: kin === 'unrelated' ? -1 : sharedIndex,
+  // Only a chain that is `ours` becomes the new chain's predecessor, which retention later deletes. An `ancestor`
+  // shares our past, but another cluster may depend on it.
+  const unusable = (reason: string, relation: 'ours' | 'ancestor' | 'unrelated', lacksLog = false): Assessment => ({
+    found: {
+      previous: name,
+      isOurs: relation === 'ours',
+      reason,
+      lacksLog,
+      end: relation === 'ours' ? end : undefined,
+    },
+    sharedIndex: relation === 'unrelated' ? -1 : sharedIndex,
     isKnown,
   });
   if (head === undefined)
-    return unusable(chain.unreadable ?? 'it has no change files', isKnown && !isClosed ? 'ours' : 'unrelated');
+    return unusable(chain.unreadable ?? 'it has no change files', isKnown && !isForked ? 'ours' : 'unrelated');
   const position = await deps.member.position(confirmTimeoutMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
   const ancestry = await ancestryOf(deps, position, head);
-  if (ancestry === 'foreign') return unusable(isKnown ? forkText : otherClusterText, 'unrelated');
+  if (ancestry === 'diverged') return unusable(isKnown ? forkText : otherClusterText, 'unrelated');
   if (ancestry !== 'ours' && !isKnown)
     return unusable(
       ancestry === 'unknown' ? 'it contains no request that ties it to this cluster' : ancestry.message,
       'unrelated',
       true,
     );
-  if (isClosed) return unusable(forkText, 'ancestor');
-  const isSaved = head.index <= savedIndex || (last?.chain === name && last.knows(head));
-  if (ancestry instanceof LogGap && !isSaved) return unusable(unprovenText, 'unrelated', true);
+  if (isForked) return unusable(forkText, 'ancestor');
+  // Having written to the chain once is not enough. A copy may have added files since, and our log may have dropped the
+  // entries that would show the difference. Then a running member must have saved the newest file itself.
+  const isLastWritersFile = last?.chain === name && last.knows(head);
+  const isSavedByUs = head.index <= savedIndex || isLastWritersFile;
+  if (ancestry instanceof LogGap && !isSavedByUs) return unusable(unprovenText, 'unrelated', true);
+  // A member started with `--force-new-cluster` still has the old cluster's log, so the old chain matches it. It may
+  // continue only a chain from after that start, as when it restarts with the flag still set.
   const forced = forcedReason(deps);
-  if (forced !== '' && !isKnown && chain.info?.reason.includes(forced) !== true)
+  const lacksForcedId = forced !== '' && chain.info?.reason.includes(forced) !== true;
+  if (lacksForcedId && !isKnown)
     return unusable('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
   if (name === broken?.chain && !mayBeOutage(broken.reason)) return unusable(broken.reason, 'ours');
   try {
+    // Check that the log still has the entry after the chain's end. Without it, the chain would have a gap.
     if (position.index > head.index) deps.readLog(head.index).read(position, head.index + 1, 1);
   } catch (cause) {
     if (cause instanceof LogGap) return unusable(cause.message, 'ours', true);
@@ -163,6 +183,7 @@ const forcedReason = ({ settings }: UploadDeps): string => settings.forcedId && 
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
+/** Returns the reason why this member cannot add files to the chain, or undefined if it can. */
 async function checkContinuable(
   { repository }: UploadDeps,
   { info, isCoverageUnread, unreadable, tail }: Chain,
@@ -170,8 +191,9 @@ async function checkContinuable(
   if (unreadable !== undefined) return unreadable;
   if (info === undefined) return noInfoText;
   if (info.format !== backupFormat) return `it has backup format ${info.format}`;
-  // Probe the snapshot too: `chain.json` may have been rewritten after the store lost the other files' encryption key.
-  // Other errors must not block uploads, because the next snapshot may fix them.
+  // A readable `chain.json` does not prove that the other files are readable. The store may have lost the key with
+  // which it encrypted them, and `chain.json` may have been rewritten since. So probe the snapshot too. Ignore other
+  // errors of the probe: they would fail every search, and no new snapshot could then replace the bad one.
   const failure = tail && (await repository.probe(tail.snapshot).catch((cause: unknown) => cause));
   if (isCoverageUnread || failure instanceof Unreadable) return unreadText;
   return info.keyId === (repository.key?.id ?? '') ? undefined : 'the encryption key has changed';
@@ -186,6 +208,8 @@ function readAnchor(reader: EntryReader, position: Position, lastIndex: number):
 /** Begins a chain at the member's position, with a change file that has no entries. The snapshot comes later. */
 export async function beginChain(deps: UploadDeps, { previous, isOurs, reason }: NewChainCause): Promise<Continuation> {
   const { member, repository, settings } = deps;
+  // During an outage of reads, an intact chain looks damaged. If we began a new chain as soon as reads returned, the
+  // changes made during the outage would never be saved. So wait for the store, and look at the old chain again.
   if (mayBeOutage(reason)) {
     await repository.checkReadAccess();
     if ((await checkContinuable(deps, await readChain(repository, previous))) === undefined)
@@ -219,7 +243,10 @@ export async function previousKeyId(
   { previous, isOurs }: NewChainCause,
 ): Promise<string> {
   const own = previous === '' ? undefined : await keyIdOf(repository, previous);
-  if (own !== undefined && (own !== '' || isOurs)) return own;
+  if (own) return own;
+  // An unencrypted chain settles the question only if it is ours. That of an earlier cluster with the same ID must not
+  // hide an encrypted one, or a member without the key would go on to back up the same data in clear text.
+  if (own === '' && isOurs) return '';
   const chains: NamedChain[] = [];
   for (const name of await repository.chainNames()) chains.push({ name, info: await repository.info(name) });
   for (const { name } of historiesOf(chains).flatMap((history) => history.slice(-1))) {
@@ -248,18 +275,25 @@ export async function linkChains(
   { abandoned, current }: { readonly abandoned: string; readonly current: string },
   last?: ChangeWriter,
 ): Promise<void> {
-  const [before, info] = [await repository.info(abandoned), await repository.info(current)];
-  if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
-  // Links must not lead across a fork, or retention would delete the backup of the other side.
-  const crossesFork =
-    info.reason.includes(otherClusterText) ||
-    [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
-  if (crossesFork && before.reason !== info.reason) return;
-  // The member that began `current` checked `abandoned`, and could not attribute its newest file to this cluster.
+  const [abandonedInfo, info] = [await repository.info(abandoned), await repository.info(current)];
+  if (abandonedInfo === undefined || info?.format !== backupFormat) return;
+  // A chain has one predecessor. Replace it only if it stays reachable through `abandoned`.
+  const keepsPredecessor = info.follows === '' || info.follows === abandonedInfo.follows;
+  if (!keepsPredecessor) return;
+  // If either chain was begun to get away from another cluster's files, the two chains may belong to different
+  // clusters. A link would let a restore take the other cluster's data, and let retention delete its backup. Equal
+  // reasons are the exception: two members then left the same chain for the same cause.
+  const beganAtFork = ({ reason }: ChainInfo) => reason.includes(forkText) || reason.includes(forcedText);
+  const crossesFork = info.reason.includes(otherClusterText) || [abandonedInfo, info].some(beganAtFork);
+  if (crossesFork && abandonedInfo.reason !== info.reason) return;
+  // The member that began `current` checked `abandoned`, and could not attribute its newest file to this cluster. That
+  // file may be a copy's, or our own upload whose response was lost. Link the chains only in the second case.
   if (info.reason.startsWith(`${abandoned}: `)) {
     const { head } = await readChain(repository, abandoned);
-    if (head !== undefined && (last?.chain !== abandoned || !last.knows(head))) return;
+    const isOurFile = (file: ChangeSpan) => last?.chain === abandoned && last.knows(file);
+    if (head !== undefined && !isOurFile(head)) return;
   }
+  // Do not create a cycle.
   if ((await lineageOf(repository, abandoned)).some(({ name }) => name === current)) return;
   const reason = info.reason || `${abandoned}: another member began a chain at the same time`;
   await repository.putInfo(current, { ...info, follows: abandoned, reason });

@@ -46,13 +46,13 @@ export type UploadOperation =
 
 export type UploadResult =
   /**
-   * `visible` lists the other uploaders' chains that exist in this member's location. `isSuperseded` is true if the
-   * `chain.json` of one of them says that it replaces this member's chain.
+   * `chainsInLocation` lists the other uploaders' chains that exist in this member's location. `isSuperseded` is true
+   * if the `chain.json` of one of them says that it replaces this member's chain.
    */
   | {
       readonly kind: 'surveyed';
       readonly survey: PeerSurvey;
-      readonly visible: readonly string[];
+      readonly chainsInLocation: readonly string[];
       readonly isSuperseded: boolean;
     }
   | { readonly kind: 'linked' }

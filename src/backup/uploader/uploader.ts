@@ -167,7 +167,7 @@ export class Uploader {
     const role = this.#role;
     switch (result.kind) {
       case 'surveyed':
-        this.#peers.update(result.survey, result.visible, now.monotonicMs);
+        this.#peers.update(result.survey, result.chainsInLocation, now.monotonicMs);
         if (role.kind === 'active' && result.isSuperseded) return this.#stepDown(now);
         if (role.kind === 'active') return this.#yieldOrStay(role, now);
         return role.kind === 'claiming' ? this.#beginIfAlone(role.cause, now) : this.#standBy(now);

@@ -66,7 +66,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
     budgetBytes: () => windowBytesMax ?? budgetOf(memoryLimitBytes()),
-    changed: invalidateKeys,
+    invalidateCachedReads: invalidateKeys,
   };
   const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace, watchers);
   channel.monitor.on('historyReset', () => {

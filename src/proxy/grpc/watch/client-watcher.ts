@@ -45,8 +45,8 @@ export class ClientWatcher {
   feed: Feed | undefined = undefined;
   /** The end of what has been queued for the client. While it is live, its feed may have advanced further. */
   position: Position;
-  /** The revision at which its client would resume if it has had no progress notification. */
-  afterEvents: number;
+  /** The revision at which its client would resume after a disconnect, judging only by the events that it was sent. */
+  clientResumeRevision: number;
   /** True right after joining a feed. Cached events are then batched into few responses, as a member would do. */
   isResuming = false;
   /** Whether a member has accepted an upstream watch for it. */
@@ -62,8 +62,9 @@ export class ClientWatcher {
     next: number,
   ) {
     this.position = { next, events: 0 };
-    // Go's client resumes a watch from "now" at the revision of its creation, and would repeat that one's change.
-    this.afterEvents = spec.startRevision === 0 ? next - 1 : next;
+    // A watch "from now" that is created at revision 12 starts at 13. If it has had no event, Go's client resumes it at
+    // 12, and gets a change from before the watch. Record 12, so that `sendPositions` corrects the client.
+    this.clientResumeRevision = spec.startRevision === 0 ? next - 1 : next;
     this.requestedMs = client.group.scheduler.deps.nowMs();
   }
 

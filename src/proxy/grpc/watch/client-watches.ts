@@ -81,8 +81,10 @@ export class ClientWatches {
     const spec = { id, span, startRevision, noPut, noDelete, prevKv, progressNotify, fragment };
     const admitted = (header: ResponseHeader | undefined) => {
       const ready = () => this.#markReady(queued, () => this.#startWatcher(spec, header));
-      // Without a start revision, wait for the feed to start, so that the watch needs no replay.
-      if (startRevision === 0 && !span.isEmpty && !this.isClosed) this.group.afterStart(spec, ready);
+      // A watch "from now" waits until its feed has started. Otherwise a write could come between the permission check
+      // and the feed's first revision, and the watch would need a replay for it.
+      const needsFeed = startRevision === 0 && !span.isEmpty;
+      if (needsFeed && !this.isClosed) this.group.afterStart(spec, ready);
       else ready();
     };
     const denied = (cause: unknown) => this.#markReady(queued, () => this.#denied(cause));
@@ -91,6 +93,7 @@ export class ClientWatches {
 
   /** Starts a watcher that has passed the permission check. `admitted` has the revision of that check. */
   #startWatcher(spec: WatchSpec, admitted: ResponseHeader | undefined): void {
+    // "Now" may be any revision since the request arrived. Choose one that the feed's cache covers.
     const cachedFrom = spec.startRevision === 0 ? (this.group.feedOf(spec)?.from ?? 0) : 0;
     const revision = Math.max(admitted?.revision ?? 0, cachedFrom - 1);
     const header = admitted && { ...admitted, revision };
@@ -167,7 +170,8 @@ export class ClientWatches {
   #sendDue(): void {
     const { outbox } = this;
     outbox.flush();
-    // Read this before the other watchers refill the stream, so that the replay is not starved.
+    // Read `isDrained` before the loops below fill the stream again. Otherwise, while the client's other watchers are
+    // busy, the replay would always find the stream full, and never be resumed.
     const { isDrained } = outbox;
     while (outbox.isIdle && this.#requests[0]?.respond !== undefined) this.#requests.shift()?.respond?.();
     while (this.#behind.size > 0 && outbox.isIdle) {
@@ -194,7 +198,10 @@ export class ClientWatches {
     watcher.isResuming = false;
   }
 
-  /** Starts a replay. It guesses the size of the missed events from those that are still cached. */
+  /**
+   * Starts a replay for a watcher whose next events have left the cache. If the cached events are large, the missed
+   * ones probably are too, so the replay asks for fragments at once instead of first fetching 32 MiB.
+   */
   #missedCache(watcher: ClientWatcher): void {
     const [oldest] = watcher.feed?.since(watcher.next, 1) ?? [];
     this.replay ??= new Replay(this);
@@ -218,8 +225,9 @@ export class ClientWatches {
 
   /** Sends a progress notification, if the watcher wants one and is at this revision. */
   notifyProgress({ spec, next }: ClientWatcher, revision: number): void {
-    if (spec.progressNotify && next === revision + 1 && this.outbox.isIdle)
-      this.outbox.sendControl({ header: { ...this.group.header, revision }, watchId: spec.id });
+    if (!spec.progressNotify) return;
+    const hasSentAllEvents = next === revision + 1 && this.outbox.isIdle;
+    if (hasSentAllEvents) this.outbox.sendControl({ header: { ...this.group.header, revision }, watchId: spec.id });
   }
 
   /** Responds to a progress request if all watchers are at this revision. Returns false if it has to wait. */
@@ -236,7 +244,8 @@ export class ClientWatches {
     watcher: ClientWatcher,
     details: { readonly cancelReason?: string; readonly compactRevision?: number },
   ): void {
-    // The watcher's partly sent response cannot be completed. The client learns the reason when it resumes.
+    // The client has part of a response, and nothing else may be sent until it has the rest. A canceled watcher can no
+    // longer fetch the rest, so end the stream. The client learns the reason when it resumes the watch.
     if (this.outbox.blockingWatcher === watcher)
       return this.interrupt('a watch has ended while its events were being sent');
     this.watchers.delete(watcher.spec.id);
@@ -244,9 +253,10 @@ export class ClientWatches {
     this.outbox.sendControl({ header: this.group.header ?? {}, watchId: watcher.spec.id, canceled: true, ...details });
   }
 
-  /** Releases the upstream stream and the held events, until the client reads again. */
+  /** Frees this client's memory: closes its replay and discards its unsent events, which are fetched again later. */
   release(): void {
-    // Delay reopening the replay, or active clients would evict each other in a tight loop.
+    // Delay reopening the replay. Otherwise a client that is still reading would fetch its events again at once, exceed
+    // the budget, and evict another client, which would do the same, as fast as the member can respond.
     if (this.replay?.close()) this.replay.stream.delay(stalledMs);
     const movedBack = this.outbox.discard();
     const { blockingWatcher } = this.outbox;
@@ -262,14 +272,21 @@ export class ClientWatches {
   // Shutdown
 
   /**
-   * Sends progress to the watchers that have advanced without events, or have had none, so that they resume at the
-   * right revision. Unlike a member, the proxy does not know what is compacted. After a restore, it has no header.
+   * Tells the client where to resume its watches, before its stream ends.
+   *
+   * A client resumes after the last event that it received. If a quiet watch had its last event at revision 10, and the
+   * cluster has since been compacted at 500, resuming would fail although the watch has missed nothing. The proxy does
+   * not know what is compacted, so it sends progress to every watcher that is ahead of its client.
    */
   sendPositions(): void {
     const { header } = this.group;
-    if (header === undefined || this.outbox.isHolding || this.outbox.blockingWatcher !== undefined) return;
-    for (const { spec, next, afterEvents, position } of this.watchers.values())
-      if (next > afterEvents && position.events === 0)
+    // There is no header after a restore, when the positions are those of the old history.
+    if (header === undefined) return;
+    // A position includes queued events, so progress would tell the client to skip events that it never received.
+    const hasUnsentEvents = this.outbox.isHolding || this.outbox.blockingWatcher !== undefined;
+    if (hasUnsentEvents) return;
+    for (const { spec, next, clientResumeRevision, position } of this.watchers.values())
+      if (next > clientResumeRevision && position.events === 0)
         this.outbox.sendControl({ header: { ...header, revision: next - 1 }, watchId: spec.id });
   }
 
@@ -286,6 +303,7 @@ export class ClientWatches {
     if (code === grpcCode.unavailable) this.sendPositions();
     const { isInMessage } = this.outbox;
     this.close();
+    // Clients report a status in the middle of a message as "unexpected EOF". After a reset, they resume.
     if (isInMessage) this.call.refuseStream?.();
     if (!this.call.ended) this.call.fail(code, text);
   }
@@ -309,7 +327,8 @@ function batchesThatFit(batches: readonly EventBatch[], next: number, bytesMax: 
   for (const batch of batches) {
     revisions += batch.revisions;
     bytes += batch.bytes.length;
-    if (taken.length > 0 && (revisions > responseLimits.revisions || bytes > bytesMax)) break;
+    const exceedsLimits = revisions > responseLimits.revisions || bytes > bytesMax;
+    if (exceedsLimits && taken.length > 0) break;
     taken.push(batch.since(next));
   }
   return taken;

@@ -162,13 +162,17 @@ export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamRes
     else return decodeUpstream(encode(WatchResponse, decode(WatchResponse, bytes)).slice(), namespace);
   }
   if (firstEnd === 0 || reader.failure !== decodeFailure.none) return decode(WatchResponse, bytes);
-  // The channel reads the first event's key back to detect a restore, so that key keeps its prefix.
+  // After a reconnect, the channel detects a restore by reading the key of a recent event from the cluster. It needs
+  // the full key for that, so decode the first event from a copy that keeps its namespace prefix.
   const response = decode(WatchResponse, namespace ? new Uint8Array(bytes.subarray(0, firstEnd)) : bytes, 0, firstEnd);
   const events = bytes.subarray(start);
   return { ...response, batch: new EventBatch(namespace ? stripPrefixInPlace(events, namespace) : events, header) };
 }
 
-/** Strips the namespace prefix from all keys. Must not allocate, because no garbage is collected meanwhile. */
+/**
+ * Strips the namespace prefix from all keys, in place. Decoding and encoding each event would leave several times the
+ * response's size as garbage within one turn, which is enough to get a small proxy killed.
+ */
 function stripPrefixInPlace(events: Bytes, namespace: Namespace): Bytes {
   const [reader, writer] = [new Reader(), new Writer(0)];
   reader.open(events, 0, events.length);

@@ -1,8 +1,10 @@
 /**
  * A feed is one upstream watch of current events, with a cache of them. It serves all watchers with the same selector.
  *
- * It starts at the member's current revision, whatever its watchers need. So the member never has to catch it up, and
- * every progress response is valid for it: one that predates the feed has a revision before the feed's first.
+ * A feed always starts at the member's current revision, even if its watchers need older events, because all feeds of a
+ * stream share its progress responses. Suppose that we request progress at revision 9, and then create a feed from
+ * revision 5. The response "9" could arrive before the events 5 to 9, and the feed would skip them. A feed that starts
+ * at the current revision is already past any such response.
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
@@ -20,7 +22,9 @@ export class Feed implements StreamWatch {
   isConfirmed = false;
   /** Callbacks to run once the feed has started or closed. */
   readonly awaitingStart: (() => void)[] = [];
-  /** A feed never waits out a quota rejection, because only the clients know whether their watches can wait. */
+  /**
+   * If a quota rejects the feed, the stream reports that instead of retrying. `WatchGroup` then decides per watcher.
+   */
   readonly waitsForRoom = false;
   readonly #batches: EventBatch[] = [];
 
@@ -43,7 +47,8 @@ export class Feed implements StreamWatch {
   }
 
   request(watchId: number) {
-    // It resumes one revision early, because a member reports no progress until it has reached the start revision.
+    // Resume one revision early. If the cluster is idle at revision 12, a watch from 13 starts in the future, and the
+    // member ignores the stream's progress requests until the next write. `receive` drops the repeated events.
     const startRevision = this.hasStarted ? Math.max(1, this.next - 1) : 0;
     return { ...createRequestOf(this.selector), startRevision, progressNotify: true, watchId };
   }
@@ -51,11 +56,16 @@ export class Feed implements StreamWatch {
   created({ header }: WatchResponse): void {
     this.isConfirmed = true;
     if (this.hasStarted) return;
-    // etcd may start the watch before the revision in its `created` response, but never after.
+    // If the response has revision 12, etcd may or may not send the events of 12, but it sends all from 13 on.
     this.group.onFeedStarted(this, (header?.revision ?? 0) + 1);
   }
 
-  /** Advances `next`. This is safe for a resumed feed, which is created before its stream's first progress request. */
+  /**
+   * Handles a progress response: the feed has received all events up to `revision`.
+   *
+   * A resumed feed does start in the past, but no earlier request can overtake its events, because a new stream creates
+   * all its feeds before it sends any progress request.
+   */
   progressed(revision: number): void {
     if (this.isConfirmed) this.next = Math.max(this.next, revision + 1);
   }
@@ -71,7 +81,7 @@ export class Feed implements StreamWatch {
     }
     const batch = received.since(this.next);
     if (batch.count === 0) return;
-    scheduler.deps.changed(batch.keys());
+    scheduler.deps.invalidateCachedReads(batch.keys());
     for (const watcher of this.watchers) {
       if (watcher.state !== 'live') continue;
       watcher.skipTo(batch.first);
@@ -97,7 +107,10 @@ export class Feed implements StreamWatch {
     this.from = (this.#batches.splice(0, count).at(-1)?.last ?? 0) + 1;
   }
 
-  /** Called when its stream ends. Drops the cache, because the next stream may reach a restored cluster. */
+  /**
+   * Called when the feed's stream ends. Drops the cache, because the next stream may reach a cluster that was restored
+   * from a backup, where the same revisions hold other events.
+   */
   lost(): void {
     this.isConfirmed = false;
     for (const batch of this.#batches.splice(0)) this.group.scheduler.budget.uncache(batch);

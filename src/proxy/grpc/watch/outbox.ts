@@ -74,6 +74,7 @@ export class Outbox {
     return this.#messages[0]?.missing ? this.#messages[0] : undefined;
   }
 
+  /** Whether events are held in memory for the client. */
   get isHolding(): boolean {
     return (this.#messages[0]?.batches.length ?? 0) > 0;
   }
@@ -88,9 +89,15 @@ export class Outbox {
     return this.isDrained && this.blockingWatcher === undefined;
   }
 
+  /** Whether the client has been sent the start of a message, but not its end. */
   get isInMessage(): boolean {
     const [message] = this.#messages;
     return message !== undefined && message.head === undefined && message.sentBytes < message.sizeBytes;
+  }
+
+  /** Whether a message, or a response that consists of fragments, is unfinished. Control responses must then wait. */
+  get #isSendingEvents(): boolean {
+    return this.#messages.length > 0 || this.#fragmenting !== undefined;
   }
 
   /** Where a new upstream watch for this watcher must begin. */
@@ -108,26 +115,28 @@ export class Outbox {
 
   sendControl(response: Init<ClientResponse>): void {
     const bytes = encode(ClientResponse, response);
-    if (this.#messages.length > 0 || this.#fragmenting !== undefined) this.#controls.push(bytes.slice());
+    if (this.#isSendingEvents) this.#controls.push(bytes.slice());
     else this.#call.send(bytes);
   }
 
   /** Queues the watcher's next events as one message. */
   add(watcher: ClientWatcher, batches: EventBatch[], fragment: boolean): void {
-    // Skip to the first event, so that a refetch is less likely to hit a compacted revision.
+    // If the message is discarded, the watcher fetches it again from this position. A watcher at revision 10 whose next
+    // event is at 500 would then fail on a compaction at 400, so skip to the first event.
     if (watcher.position.events === 0) watcher.skipTo(batches[0]?.first ?? 0);
     const from = watcher.position;
     const { header, last } = batches.at(-1) as EventBatch;
     const count = batches.reduce((sum, batch) => sum + batch.count, 0);
     const sizeBytes = sizeOf(batches);
     watcher.position = fragment ? { next: from.next, events: from.events + count } : { next: last + 1, events: 0 };
-    watcher.afterEvents = watcher.position.next;
+    watcher.clientResumeRevision = watcher.position.next;
     this.#fragmenting = fragment ? watcher : undefined;
     writer.reset();
     writer.raw(header, 0, header.length);
     writer.int64Field(tags.watchId, watcher.spec.id);
     writer.boolField(tags.fragment, fragment);
-    if (this.#fits(sizeBytes) && this.#messages.length === 0 && this.#call.writable) return this.#send(batches);
+    const canSendNow = this.#fits(sizeBytes) && this.#messages.length === 0 && this.#call.writable;
+    if (canSendNow) return this.#send(batches);
     const head = writer.copy();
     for (const batch of batches) this.#budget.hold(batch);
     this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
@@ -143,6 +152,7 @@ export class Outbox {
     const [missing, others] = batch.split(message.missing);
     const taken = others.bytes.length > fragmentBytes ? missing.copy() : missing;
     const missingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
+    // The client already has the message's length, so its bytes and its events must run out together.
     if (Math.sign(missingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
     this.#budget.hold(taken);
     message.batches.push(taken);
@@ -155,10 +165,11 @@ export class Outbox {
     while (this.#call.writable && this.isHolding) {
       const [message] = this.#messages as [Message];
       this.#sendNext(message);
-      if (message.batches.length === 0 && message.missing === 0 && this.#messages[0] === message)
-        this.#messages.shift();
+      const isSent = message.batches.length === 0 && message.missing === 0;
+      // Sending can call back into `discard`, which replaces the queue.
+      if (isSent && this.#messages[0] === message) this.#messages.shift();
     }
-    if (this.#controls.length === 0 || this.#messages.length > 0 || this.#fragmenting !== undefined) return;
+    if (this.#controls.length === 0 || this.#isSendingEvents) return;
     for (const bytes of this.#controls.splice(0)) this.#call.send(bytes);
   }
 
@@ -167,6 +178,7 @@ export class Outbox {
     return sizeBytes + headroomBytes <= this.#call.roomBytes;
   }
 
+  /** Takes one step: sends the whole message if it fits, or else its head or next part, or releases a sent batch. */
   #sendNext(message: Message): void {
     const { head, batches, sizeBytes } = message;
     const batch = batches[0] as EventBatch;
@@ -208,8 +220,10 @@ export class Outbox {
     if (first === undefined) return [];
     for (const { batches } of this.#messages) this.#release(batches.splice(0));
     const unsent = this.#messages.filter(({ head }) => head !== undefined);
+    // Go backwards, so that a watcher with several messages ends up before its first.
     for (const { watcher, from } of unsent.toReversed()) watcher.position = from;
     this.#fragmenting = first.watcher.position.events > 0 ? first.watcher : undefined;
+    // A partly sent message stays queued. All its events are fetched again, and `sentBytes` skips what was sent.
     this.#messages = this.isInMessage ? [Object.assign(first, { missing: first.count, offset: 0 })] : [];
     return [...this.#messages, ...unsent].map(({ watcher }) => watcher);
   }

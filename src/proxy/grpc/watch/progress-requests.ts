@@ -1,8 +1,11 @@
 /**
  * Decides when to request progress on the shared stream.
  *
- * Clients share requests. A client that asks while a request is in flight waits for the next one, because the response
- * in flight may predate its last write. The proxy also polls, so that an idle feed can resume after a compaction.
+ * Clients share requests, but never one that is already in flight. A client may write at revision 13 and then ask for
+ * progress, while the response "12" is on its way. It waits for the next request, which reports at least 13.
+ *
+ * The proxy also polls. Otherwise a feed without events would stay at its first revision, and could not resume on
+ * another stream once that revision was compacted.
  */
 
 export interface ProgressListener {

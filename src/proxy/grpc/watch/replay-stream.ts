@@ -21,7 +21,7 @@ class ReplayWatch implements StreamWatch {
   /** The member's revision when it confirmed the watch. Infinite until then. */
   createdRev = Number.POSITIVE_INFINITY;
   /** Whether a progress request preceded the watch on its stream. */
-  followsRequest = false;
+  followsProgressRequest = false;
   /** The number of upcoming events that the watcher has already received. */
   duplicatesToSkip = 0;
   /** The last revision of a fragment, which the next fragment may continue. */
@@ -44,7 +44,7 @@ class ReplayWatch implements StreamWatch {
     const { spec, client } = this.watcher;
     const { next, events } = client.outbox.resumesAt(this.watcher);
     this.duplicatesToSkip = events;
-    this.followsRequest = this.replay.stream.hasRequestedProgress;
+    this.followsProgressRequest = this.replay.stream.hasRequestedProgress;
     const { progressNotify } = spec;
     const fragment = spec.fragment || this.replay.wantsFragments || client.outbox.needsFragments(this.watcher);
     return { ...createRequestOf(spec), startRevision: next, progressNotify, fragment, watchId };
@@ -67,8 +67,11 @@ export class Replay {
   readonly #watches = new Map<ClientWatcher, ReplayWatch>();
   /** The watchers that have no upstream watch yet. */
   readonly #unsent = new Set<ClientWatcher>();
-  /** Pauses the stream. Set only between responses, because a partly received one would block the connection. */
-  #hasUnread = false;
+  /**
+   * Whether the stream is paused until the client has read the last response. It is set only between responses. The
+   * connection receives large responses one at a time, so pausing within one would block the other clients' replays.
+   */
+  #awaitsClientRead = false;
   /** The last time that the replay received a response, or was not waiting for one. */
   #activeMs = 0;
   /** When a watcher was last added, and when `tick` last checked whether the watchers have caught up. */
@@ -98,7 +101,7 @@ export class Replay {
   /** The confirmed watchers. While the stream is paused, all count, because a confirmation may be unread. */
   get watchersUsingQuota(): readonly ClientWatcher[] {
     const watches = [...this.#watches.values()].filter(
-      ({ createdRev }) => this.#hasUnread || Number.isFinite(createdRev),
+      ({ createdRev }) => this.#awaitsClientRead || Number.isFinite(createdRev),
     );
     return watches.map(({ watcher }) => watcher);
   }
@@ -140,8 +143,8 @@ export class Replay {
 
   /** Pauses or resumes the stream. `isDrained` means that the client has read everything buffered for it. */
   updateFlow(isDrained: boolean): void {
-    if (isDrained) this.#hasUnread = false;
-    if (this.#hasUnread) return this.stream.pause();
+    if (isDrained) this.#awaitsClientRead = false;
+    if (this.#awaitsClientRead) return this.stream.pause();
     if (isDrained) this.#createWatches();
     this.stream.resume();
   }
@@ -165,7 +168,10 @@ export class Replay {
       if (outbox.blockingWatcher !== watcher) watcher.skipTo((header?.revision ?? 0) + 1);
       this.client.notifyProgress(watcher, header?.revision ?? 0);
     } else if ((outbox.blockingWatcher ?? watcher) === watcher) this.#forward(watch, batch, fragment);
-    else this.close();
+    else {
+      // Another watcher's message must be completed first, so these events cannot be queued. Fetch them again later.
+      this.close();
+    }
     if (watcher.state === 'replaying') this.client.group.tryJoinFeed(watcher);
     this.client.pump();
     this.client.group.scheduler.enforceBudget();
@@ -173,11 +179,11 @@ export class Replay {
 
   #forward(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
     const { outbox, group } = this.client;
-    this.#hasUnread = true;
+    this.#awaitsClientRead = true;
     this.stream.pause();
     const unseen = watch.duplicatesToSkip === 0 ? batch : batch.split(watch.duplicatesToSkip)[1];
     watch.duplicatesToSkip -= batch.count - unseen.count;
-    group.scheduler.deps.changed(unseen.keys());
+    group.scheduler.deps.invalidateCachedReads(unseen.keys());
     const fresh = outbox.refill(unseen);
     if (fresh === undefined) this.client.interrupt('the events have changed while they were being sent');
     else if (fresh.count === 0) return;
@@ -199,12 +205,15 @@ export class Replay {
   /** Passes on the revisions that a fragment completes, to a client that accepts no fragments. */
   #forwardRevisions(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
     const { partialRevision, watcher } = watch;
-    // A larger revision is fetched in one response, because the connection receives those one at a time.
+    // This revision spans more than two fragments. If we collected them, every client that resumes at one large
+    // deletion would hold that revision at once. Fetch it as one response, because the connection receives those one at
+    // a time.
     if (isFragment && partialRevision?.last === batch.last) return this.#reopen({ wantsFragments: false });
     watch.partialRevision = isFragment ? batch.since(batch.last).copy() : undefined;
     const parts = [partialRevision ?? [], isFragment ? batch.before(batch.last) : batch].flat();
     const complete = parts.filter(({ count }) => count > 0);
     if (complete.length > 0) this.client.outbox.add(watcher, complete, false);
+    // The events have become small, and each fragment of small events would cost etcd seconds.
     if (isFragment && !batch.hasLargeEvents) this.#reopen({ wantsFragments: false });
   }
 
@@ -216,17 +225,29 @@ export class Replay {
   }
 
   /**
-   * Advances the watchers that a progress response covers. etcd can confirm a watch before it responds to an earlier
-   * progress request. That response does not cover the watch, and its revision is at most the confirmation's.
+   * Advances the watchers that a progress response covers.
+   *
+   * etcd can confirm a watch before it responds to an earlier progress request:
+   *
+   * 1. We request progress, and etcd prepares the response "9".
+   * 2. We create a watch from revision 5, and etcd confirms it at revision 9.
+   * 3. The response arrives, before the watch's events 5 to 9.
+   *
+   * Applying the response to that watch would skip those events. So a watch that was created after a request trusts
+   * only a revision above that of its confirmation.
    */
   #onProgress(revision: number): void {
     const confirmed = [...this.#watches.values()].filter(({ createdRev }) => Number.isFinite(createdRev));
-    const covered = confirmed.filter(({ followsRequest, createdRev }) => !followsRequest || revision > createdRev);
+    const covered = confirmed.filter(
+      ({ followsProgressRequest, createdRev }) => !followsProgressRequest || revision > createdRev,
+    );
     const { outbox, group } = this.client;
     this.#activeMs = this.#nowMs;
     for (const { watcher } of covered) if (outbox.blockingWatcher !== watcher) watcher.skipTo(revision + 1);
     group.progress.respondedOnReplay(this.client, revision);
     for (const watch of covered) this.#tryJoinFeed(watch);
+    // On an idle cluster, every later response has the same revision, and would be ignored too. Start a new stream, on
+    // which the watches precede any request.
     if (covered.length < confirmed.length) this.close();
     this.client.pump();
   }

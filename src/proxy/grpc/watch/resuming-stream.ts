@@ -78,7 +78,8 @@ export class ResumingStream<Watch extends StreamWatch> {
 
   /** Opens the stream, if it is needed and its backoff has passed. */
   tick(): void {
-    if (this.#stream !== undefined || this.#watches.size === 0 || this.#events.nowMs() < this.#retryAtMs) return;
+    const needsStream = this.#stream === undefined && this.#watches.size > 0;
+    if (!needsStream || this.#events.nowMs() < this.#retryAtMs) return;
     const stream = new WatchStream<Watch>(this.#caller, {
       accepted: () => this.#onAccepted(),
       rejected: (watch, cause) => this.#onRejected(watch, cause),
@@ -116,7 +117,8 @@ export class ResumingStream<Watch extends StreamWatch> {
     const delayMs = resumeDelayMs(cause, this.#backoff);
     // Never reopen the stream immediately, or rejected watches could cause a busy loop.
     this.delay(Math.max(1, delayMs ?? 0));
-    if (cause !== undefined && delayMs === undefined && !isClientClosed(cause))
+    const isPermanentError = cause !== undefined && delayMs === undefined;
+    if (isPermanentError && !isClientClosed(cause))
       for (const watch of [...this.#watches]) this.#onRejected(watch, cause);
     this.#events.lost();
     if (cause?.is('noLeader') && ++this.#noLeaderErrors >= noLeaderErrorsMax) this.#events.leaderless();

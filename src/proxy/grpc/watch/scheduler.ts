@@ -18,8 +18,8 @@ export interface WatchDeps {
   /** Calls `callback` in the next turn. */
   defer(callback: () => void): void;
   budgetBytes(): number;
-  /** Called with the keys of events, before clients are sent the events. */
-  changed(keys: Iterable<Bytes>): void;
+  /** Called with the keys of events before clients get them, so that no client reads an older value after an event. */
+  invalidateCachedReads(keys: Iterable<Bytes>): void;
 }
 
 /** Limits fan-out, so that one event cannot fill thousands of buffers at once. Matches the buffer pool's size. */
@@ -99,7 +99,10 @@ export class Scheduler {
     });
   }
 
-  /** Sends the client more data. Only `clientsPerTurn` get it at once, because output is flushed at the turn's end. */
+  /**
+   * Sends more to a client that has read its data. Only `clientsPerTurn` clients are served at once, because output
+   * stays in memory until the turn ends. A thousand clients that read in the same turn would each add a full buffer.
+   */
   onClientRead(client: ClientWatches): void {
     this.#blocked.delete(client);
     if (this.#readers.size < clientsPerTurn) this.#readers.add(client);
@@ -130,6 +133,9 @@ export class Scheduler {
       feed.group.closeFeed(feed);
     }
     this.#measureBlocked(nowMs);
+    // A stalled client's replay keeps its upstream stream and its quota, which another replay or a waiting watcher may
+    // need. For each of those, close one stalled replay. Its events stay, because a client that reads steadily can look
+    // stalled for over a second behind its socket's buffers.
     let starved = Number(isAnyWaiting);
     for (const replay of this.replays) {
       if (replay.isEmpty) this.replays.delete(replay);
@@ -144,6 +150,7 @@ export class Scheduler {
     if (this.#readyClients.size > 0) this.#schedule();
   }
 
+  /** Totals the unread bytes of blocked clients. A client that has read some moves to the end of the eviction order. */
   #measureBlocked(nowMs: number): void {
     this.budget.queuedBytes = 0;
     for (const [client, blocked] of [...this.#blocked]) {

@@ -83,8 +83,10 @@ export class WatchGroup implements TokenState {
   assignUpstream(watcher: ClientWatcher): boolean {
     if (this.tryJoinFeed(watcher)) return false;
     const feed = this.feedOf(watcher.spec);
-    const isOld = watcher.next <= (this.header?.revision ?? 0) || watcher.client.outbox.blockingWatcher === watcher;
-    if (isOld || feed?.hasStarted) {
+    const needsHistory =
+      watcher.next <= (this.header?.revision ?? 0) || watcher.client.outbox.blockingWatcher === watcher;
+    // A feed that has started, and that the watcher could not join, lacks its next revision.
+    if (needsHistory || feed?.hasStarted) {
       this.replay(watcher);
       return watcher.client.outbox.isDrained;
     }
@@ -97,7 +99,9 @@ export class WatchGroup implements TokenState {
   tryJoinFeed(watcher: ClientWatcher): boolean {
     const { client, state } = watcher;
     const feed = this.feedOf(watcher.spec);
-    if (!feed?.hasStarted || watcher.next < feed.from || client.outbox.blockingWatcher === watcher) return false;
+    if (!feed?.hasStarted || watcher.next < feed.from) return false;
+    // Only a replay can complete a partly sent response.
+    if (client.outbox.blockingWatcher === watcher) return false;
     watcher.isResuming = watcher.next <= feed.lastCached;
     this.detach(watcher, 'live');
     this.#attach(watcher, feed);
@@ -159,7 +163,8 @@ export class WatchGroup implements TokenState {
   /** `first` is the first revision that the feed has. */
   onFeedStarted(feed: Feed, first: number): void {
     const missed = [...feed.watchers].filter(({ next }) => next < first);
-    // Watchers that need earlier revisions must not advance with the feed.
+    // A watcher from revision 10 may have been attached to a feed that turns out to start at 13. A live watcher takes
+    // its position from its feed, so it would skip 10 to 12. Mark it as behind before `feed.next` is set.
     for (const watcher of missed) if (watcher.state === 'live') watcher.state = 'behind';
     feed.from = feed.next = first;
     if (feed.watchers.size === 0) this.scheduler.idleFeeds.set(feed, this.scheduler.deps.nowMs());
@@ -192,7 +197,12 @@ export class WatchGroup implements TokenState {
     }
   }
 
-  /** Handles a cluster restore. Only watches that have not been served and have an explicit start revision survive. */
+  /**
+   * Handles a restore of the cluster from a backup, after which the same revisions may hold other events.
+   *
+   * A watcher that was served, or that started "from now", has a position in the old history, so its client's stream
+   * ends. The other watchers have received nothing yet, and start again.
+   */
   restored(): void {
     this.header = undefined;
     this.#stream.clear();
@@ -224,17 +234,20 @@ export class WatchGroup implements TokenState {
     const live = new Set([...feed.watchers].filter(({ state }) => state === 'live'));
     const joining = [...feed.watchers].filter(({ state }) => state === 'replaying');
     const detached = this.#takeWatchers(feed);
-    // Replays that have caught up give up their quota to their feed, if it would serve more than one watcher.
+    // Replays that have caught up may fill the quota themselves, and then their feed could never start. If the feed
+    // would serve more than one watcher, close those replays to make space for it.
     const name = selectorKeyOf(feed.selector);
     const isShared = () =>
       [...this.waiting, ...this.#replaying()].filter(({ spec }) => selectorKeyOf(spec) === name).length > 1;
-    if (isOverQuota && joining.length > 0 && isShared())
+    const mayBeBlockedByReplays = isOverQuota && joining.length > 0;
+    if (mayBeBlockedByReplays && isShared())
       for (const watcher of joining) if (watcher.state === 'replaying') this.#waitForQuota(watcher);
     for (const watcher of detached) {
       if (watcher.state !== 'waiting') continue;
-      const isUnaffected = cause instanceof WatchCompactedError && watcher.next >= cause.revision;
-      // Retry a watcher that is behind at its own revision, which the member may accept.
-      if (live.has(watcher) && !isUnaffected) this.rejected(watcher, cause, isNew);
+      // The rejection is about the feed's revision, and the member may accept a watcher's own. That is so for one that
+      // is behind, and for one at the compacted revision, because a feed resumes one revision early.
+      const survivesCompaction = cause instanceof WatchCompactedError && watcher.next >= cause.revision;
+      if (live.has(watcher) && !survivesCompaction) this.rejected(watcher, cause, isNew);
       else this.assignUpstream(watcher);
     }
   }
@@ -256,8 +269,12 @@ export class WatchGroup implements TokenState {
   // Quotas
 
   /**
-   * Closes idle feeds, and returns true if a retry may succeed because upstream watches are about to be closed or
-   * shared. Also counts watches closed since the request was sent, because the rejection may have been read late.
+   * Closes idle feeds after a quota's rejection, and returns whether a retry may succeed.
+   *
+   * The proxy can use more upstream watches than its clients would, so the quota may be full only for a moment. A retry
+   * is worthwhile if replays are about to merge into a feed. It is also worthwhile if an upstream watch has ended since
+   * the request was sent, because a paused stream may deliver the rejection long after the member made it. Other
+   * replays do not count: in a full quota they never get their feeds, so the watcher would wait forever.
    */
   #prepareQuotaRetry(watcher: ClientWatcher): boolean {
     const { scheduler } = this;

@@ -4,7 +4,7 @@
  */
 
 export class WatcherMemory {
-  /** It includes the watchers that have ended since the owner last counted. */
+  /** `admit` adds to this, and `WatchProxy` recounts it periodically. Until then, it includes watchers that ended. */
   usedBytes = 0;
   readonly #limitBytes: () => number;
   readonly #connectionBytes: () => number;

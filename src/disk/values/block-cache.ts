@@ -67,16 +67,17 @@ export class BlockCache {
    */
   read(source: ValueFile, number: number, block: Block): void {
     const offset = source.index.offsetOf(number);
-    if (this.#largeBlock !== undefined && this.#missValueFile === source.number && this.#missOffset === offset)
-      return block.open(this.#largeBlock.bytes, this.#largeBlock.view, 0, this.#largeBlock.end);
+    const large = this.#largeBlock;
+    if (large !== undefined && this.#isLastMiss(source, offset))
+      return block.open(large.bytes, large.view, 0, large.end);
     const table = this.#table;
     // The blocks of one file take consecutive slots, so they do not displace each other.
     const at = ((number + (Math.imul(source.number, 0x9e3779b1) >>> 2)) % this.#slots) * slot.fields;
     const isSameBlock = table[at + slot.fileNumber] === source.number && table[at + slot.offset] === offset;
     if (!isSameBlock || !this.#isInRing(at)) {
       this.#load(source, offset, source.endOf(number), block);
-      const isCached =
-        block.end <= blockBytesMax || (isSameBlock && source.rowsOf(number) === 1 && this.#isWorthCaching(at, block));
+      const isSmall = block.end <= blockBytesMax;
+      const isCached = isSmall || (isSameBlock && this.#isWorthCaching(at, block, source.rowsOf(number)));
       const position = isCached ? this.#append(block) : this.#keepLarge(block);
       table[at + slot.fileNumber] = source.number;
       table[at + slot.offset] = offset;
@@ -90,16 +91,25 @@ export class BlockCache {
     block.reopen(bytes, view, start, start + (table[at + slot.length] as number));
   }
 
+  #isLastMiss(source: ValueFile, offset: number): boolean {
+    return this.#missValueFile === source.number && this.#missOffset === offset;
+  }
+
   /** Whether the block of the slot at `at` has been copied into the ring, and not been overwritten. */
   #isInRing(at: number): boolean {
     const ageBytes = this.#head - (this.#table[at + slot.position] as number);
     return this.#table[at + slot.length] !== 0 && ageBytes <= this.#ringBytes;
   }
 
-  /** Whether a large block, which the slot at `at` has seen before, would still be in the ring if it had been cached. */
-  #isWorthCaching(at: number, block: Block): boolean {
+  /**
+   * Whether to cache a large block that the slot at `at` has seen before. It must have a single row, and have been
+   * loaded so recently that it would still be in the ring if it had been cached then.
+   */
+  #isWorthCaching(at: number, block: Block, rows: number): boolean {
+    if (rows !== 1) return false;
     const ageBytes = this.#largeBytes - (this.#table[at + slot.position] as number);
-    return this.#table[at + slot.length] === 0 && ageBytes <= this.#ringBytes && block.end <= this.#arenaBytes;
+    const wasLoadedRecently = this.#table[at + slot.length] === 0 && ageBytes <= this.#ringBytes;
+    return wasLoadedRecently && block.end <= this.#arenaBytes;
   }
 
   /** Keeps a large block until the next miss, and returns the position for its slot. */
@@ -112,7 +122,7 @@ export class BlockCache {
   /** Copies a block into the ring, and returns its position. */
   #append(block: Block): number {
     const { bytes, end } = block;
-    // A large value is unpacked only when it is read.
+    // A large value is unpacked only when it is read. Do that now, because the ring holds only unpacked bytes.
     if (block.hasPackedValues) block.value();
     const freeBytes = this.#arenaBytes - this.#startOf(this.#head);
     const position = end > freeBytes ? this.#head + freeBytes : this.#head;

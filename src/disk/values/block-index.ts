@@ -2,6 +2,9 @@
  * The positions of the blocks in one value file: 24 bytes per block in typed arrays, found by binary search.
  *
  *     packed   first main 8 | first sub 4 | offset 4 | rows before it 4 | 1 when dense 4
+ *
+ * As in etcd, a revision is a pair: `main` counts transactions, and `sub` the changes within one. A block is dense if
+ * its rows have consecutive main revisions and sub 0, so that a row can be located without reading the block.
  */
 import type { Bytes } from '../../base/bytes.js';
 
@@ -62,7 +65,8 @@ export class BlockIndex {
     while (low < high) {
       const middle = (low + high) >>> 1;
       const middleMain = this.#mains[middle] as number;
-      if (middleMain < main || (middleMain === main && (this.#subs[middle] as number) <= sub)) low = middle + 1;
+      const startsAtOrBefore = middleMain < main || (middleMain === main && (this.#subs[middle] as number) <= sub);
+      if (startsAtOrBefore) low = middle + 1;
       else high = middle;
     }
     return low - 1;

@@ -93,7 +93,10 @@ function addPackedRow(rows: Bytes, row: number, data: Bytes): void {
   packedRows.raw(data, 0, data.length);
 }
 
-/** Compresses a block if that shrinks it, padding it to `lengthMin` for repairs. Valid until the next call. */
+/**
+ * Compresses a block if that shrinks it. The result is valid until the next call. A repair passes `lengthMin`, so that
+ * a recreated block is padded to the length of the damaged one.
+ */
 export function packBlock(uncompressed: Bytes, compressor: Compressor, lengthMin = 0): Bytes {
   const rows = uncompressed.subarray(blockHeaderBytes);
   const data = uncompressed.length > blockBytesMax ? compressEachRow(rows, compressor) : compressor.compress(rows);
@@ -138,8 +141,9 @@ export function readDictionaryBytes(file: OpenFile, length: number): Bytes {
 export function dictionaryIn(head: Bytes): ByteView | undefined {
   const [stored, half] = [byteView(head), head.length >>> 1];
   const start = [0, half].find((at) => isIntact(stored, at, at + half));
-  const length = start === undefined ? -1 : unpackedBytesAt(stored, start);
-  if (start === undefined || length < 0 || length > blockBytesLimit) return undefined;
+  if (start === undefined) return undefined;
+  const length = unpackedBytesAt(stored, start);
+  if (length < 0 || length > blockBytesLimit) return undefined;
   const dictionary = byteView(new Uint8Array(length));
   return decompressor.open(stored, start + packedHeaderBytes, start + half).fill(dictionary, 0, length, emptyView)
     ? dictionary
@@ -245,14 +249,16 @@ export class Block {
   seek(main: number, sub: number): void {
     while (this.hasRow) {
       const current = this.main;
-      if (current > main || (current === main && this.sub >= sub)) return;
+      const isAtOrAfter = current > main || (current === main && this.sub >= sub);
+      if (isAtOrAfter) return;
       this.next();
     }
   }
 
   /** Moves to (main, sub) from any row. Returns false when the block does not contain it. */
   find(main: number, sub: number): boolean {
-    if (!this.hasRow || this.main > main || (this.main === main && this.sub > sub)) this.#rewind();
+    const isPastTarget = !this.hasRow || this.main > main || (this.main === main && this.sub > sub);
+    if (isPastTarget) this.#rewind();
     this.seek(main, sub);
     return this.hasRow && this.main === main && this.sub === sub;
   }
@@ -292,6 +298,7 @@ export class Block {
     return row === this.end;
   }
 
+  /** Opens a block whose values are compressed one by one: copies the row headers, and notes where each value is. */
   #openRows(packed: PackedValues, start: number, end: number): boolean {
     const { view } = packed.stored;
     this.#packed = packed;
@@ -309,9 +316,10 @@ export class Block {
 
   /** Unpacks the current row's value incrementally. If it is corrupt, the later call to `value` reports that. */
   *unpackInSlices(sliceBytes: number): Work<void> {
-    const start = this.#packed?.starts[this.position] ?? 0;
-    if (this.#packed === undefined || start === 0 || this.bytes !== this.#unpacked.bytes) return;
+    if (this.#packed === undefined || this.bytes !== this.#unpacked.bytes) return;
     const { stored, dictionary, starts } = this.#packed;
+    const start = starts[this.position] ?? 0;
+    if (start === 0) return;
     const from = this.row + rowHeaderBytes;
     const target = { output: this.#unpacked, start: from, end: from + this.valueLength, dictionary };
     // Use a private decompressor, because other reads use the shared one between slices.
@@ -333,6 +341,7 @@ export class Block {
   }
 }
 
+/** The size at which a block that is compressed as a whole takes about `packedBlock.storedBytes` on disk. */
 const wholeBlockBytes = (packedRatio: number): number =>
   Math.min(blockBytesMax, Math.max(packedBlock.wholeBytesMin, Math.ceil(packedBlock.storedBytes / packedRatio)));
 
@@ -389,7 +398,8 @@ export class BlockWriter {
     if (this.fits(valueLength)) return;
     const sizeBytes = Math.max(this.#slabBytes, blockHeaderBytes + rowHeaderBytes + valueLength);
     const spare = sizeBytes === this.#slabBytes ? this.#freeSlabs.pop() : undefined;
-    // Wrap reused memory in a new array, because `Block.reopen` identifies a block by its array.
+    // Wrap reused memory in a new array. `Block.reopen` identifies a block by its array and its start, so it would
+    // otherwise take a new block for the old one at the same place, and keep a cursor that points into the wrong row.
     this.slab = new Uint8Array(spare ?? new ArrayBuffer(sizeBytes));
     this.view = new DataView(this.slab.buffer);
     this.start = 0;

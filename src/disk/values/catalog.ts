@@ -4,6 +4,9 @@
  *
  * Commits are appended to the manifest. When half of the manifest is outdated, a checkpoint is written into a new file
  * in the background. That file receives the commits made in the meantime, and then replaces the old file.
+ *
+ * A drop list is an entry that names rows of a value file which a compaction has dropped. Large entries are not kept in
+ * memory, so a checkpoint copies them from the old manifest, and fails if they are damaged there.
  */
 
 import { type Bytes, utf8 } from '../../base/bytes.js';
@@ -82,14 +85,15 @@ export class Catalog {
   #openViews = 0;
   #checkpoint: Checkpoint | undefined;
   #writing: Promise<void> | undefined;
+  /** The manifest's length when the last checkpoint failed, which delays the next attempt. */
   #lengthAtFailure = 0;
   #isRetrying = false;
   /** The failure callback of `rewrite`. While it is set, a checkpoint is due. */
   #onRewriteFailed: (() => void) | undefined;
   /** The value file whose unreadable drop list has stopped a checkpoint. */
-  #fileToRelist: number | undefined;
+  #fileWithBadDropList: number | undefined;
   /** Files whose drop lists were rewritten in this manifest. Once each, so that a failing disk cannot cause a loop. */
-  readonly #relisted = new Set<number>();
+  readonly #dropListsRewritten = new Set<number>();
 
   /** Creates the catalog if there is none, and migrates one of an older format. */
   constructor(folder: string, deps: CatalogDeps) {
@@ -99,7 +103,8 @@ export class Catalog {
     const path = manifestIn(folder);
     const fill = (add: (page: Page) => void) => eachOldEntry(io, folder, (name, value) => add(pageOf(name, value)));
     if (!io.exists(path)) Manifest.createNow(io, path, deps.reserve, fill);
-    // The previous process may have died between renaming the file and syncing the folder.
+    // The previous process may have died between renaming a new manifest and syncing the folder. If we appended commits
+    // to it, a power failure could still bring back the old manifest, and lose them.
     else io.syncFolderNow(folder);
     const source = new DatabaseFile(path, io);
     try {
@@ -222,12 +227,12 @@ export class Catalog {
           this.#checkpoint = this.#onRewriteFailed = undefined;
           this.#lengthAtFailure = 0;
           this.#isRetrying = false;
-          this.#relisted.clear();
+          this.#dropListsRewritten.clear();
         });
       });
       if (this.manifest === next) await this.#deps.io.syncFolder(this.#folder);
-    } else if (running === undefined && this.#fileToRelist !== undefined) {
-      await this.#rewriteDropLists(this.#fileToRelist);
+    } else if (running === undefined && this.#fileWithBadDropList !== undefined) {
+      await this.#rewriteDropLists(this.#fileWithBadDropList);
     } else if (running === undefined && this.#isCheckpointDue) {
       const pages = [...this.#files.snapshot(), ...this.#committedRecords];
       const checkpoint: Checkpoint = { next: undefined, isWritten: false, commits: [] };
@@ -254,12 +259,16 @@ export class Catalog {
         this.#files.change(fileEntryName('D', number, sequence), entryValueOf(dropListOf(sequence === 0 ? rows : [])));
       await this.commit();
     }
-    this.#relisted.add(number);
-    this.#fileToRelist = undefined;
+    this.#dropListsRewritten.add(number);
+    this.#fileWithBadDropList = undefined;
     this.#deps.wake();
   }
 
-  /** Reads a large value for a checkpoint. Block indexes come from memory, so damage to them on disk is harmless. */
+  /**
+   * Reads a large value for a checkpoint. A damaged one would fail every checkpoint, and the manifest would grow
+   * without end. So block indexes are taken from memory, and a damaged drop list is rewritten from memory before the
+   * next attempt. A large record has no other copy, and its damage is reported.
+   */
   readonly #readLarge: ReadLarge = (large, name) => {
     const chunk = indexChunkIn(name);
     const from = (chunk ?? 0) * blocksPerChunk;
@@ -269,19 +278,19 @@ export class Catalog {
     try {
       return this.manifest.bytesOf(large);
     } catch (cause) {
-      if (isDropList(name) && !this.#relisted.has(fileNumberIn(name))) this.#fileToRelist = fileNumberIn(name);
+      if (isDropList(name) && !this.#dropListsRewritten.has(fileNumberIn(name)))
+        this.#fileWithBadDropList = fileNumberIn(name);
       throw codeOf(cause) === 'EIO' ? new DamagedFile(this.manifest.path, errorText(cause), { cause }) : cause;
     }
   };
 
   get #isCheckpointDue(): boolean {
     const { length } = this.manifest;
-    if (this.#openViews === 0 && this.#onRewriteFailed !== undefined) return true;
-    if (
-      this.#openViews > 0 ||
-      length < Math.max(2 * this.sizeBytes, this.#lengthAtFailure) + this.#deps.io.scaled(outdatedBytesMin)
-    )
-      return false;
+    if (this.#openViews > 0) return false;
+    const isRewriteRequested = this.#onRewriteFailed !== undefined;
+    if (isRewriteRequested) return true;
+    const dueLength = Math.max(2 * this.sizeBytes, this.#lengthAtFailure) + this.#deps.io.scaled(outdatedBytesMin);
+    if (length < dueLength) return false;
     return (this.#deps.reserve?.spareBytes() ?? Infinity) > this.sizeBytes;
   }
 
@@ -292,7 +301,7 @@ export class Catalog {
       if (isBug(cause)) throw cause;
       this.#dropCheckpoint();
       this.#deps.onCheckpointFailed(errorText(cause));
-      if (this.#fileToRelist !== undefined) return this.#deps.wake();
+      if (this.#fileWithBadDropList !== undefined) return this.#deps.wake();
       const isDamage = cause instanceof DamagedFile && this.#onRewriteFailed === undefined;
       // Try once more: the read may succeed, or the record may have been replaced meanwhile.
       this.#isRetrying = isDamage && !this.#isRetrying;

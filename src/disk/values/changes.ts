@@ -2,6 +2,8 @@
  * Tracks each value file's uncommitted changes: finished blocks and dropped rows.
  *
  * Rule: a finished block stays readable here until its file contains it.
+ *
+ * A change is sealed once `seal` has assigned it to a commit, which may not have finished yet.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { BlockWriter } from './block.js';
@@ -80,6 +82,7 @@ export class Changes {
 
   /** Called once the blocks of the oldest commits have been written to their files. */
   onWritten(blocks: readonly UnwrittenBlock[]): void {
+    // `spill` may have written and released some of these blocks while the commit was running.
     const count = blocks.filter(({ valueFile, offset }) => offset >= valueFile.writtenBytes).length;
     this.#release(count, 0);
     this.#sealedBlocks -= count;
@@ -104,7 +107,8 @@ export class Changes {
       if (this.#spilled.at(-1)?.valueFile === valueFile) continue;
       this.#spilled.push({ valueFile, offset, slab: noBytes, view: new DataView(noBytes.buffer), start: 0, end: 0 });
     }
-    // A running commit may still be reading the slab that it shares with the first unsealed blocks.
+    // A running commit may still be writing sealed blocks from their slabs, and the first unsealed blocks may share the
+    // last of those. If such a slab were recycled, new rows would overwrite bytes on their way to the disk.
     const shared = unsealed.filter(({ slab }) => slab === unsealed[0]?.slab).length;
     this.#release(this.#blocks.length, this.#sealedBlocks + shared);
     this.#sealedBlocks = 0;
@@ -116,7 +120,10 @@ export class Changes {
     for (const [at, { valueFile, offset, slab, start, end }] of this.#blocks.splice(0, count).entries()) {
       valueFile.writtenBytes = offset + end - start;
       this.bytes -= end - start;
-      if (at >= reusedFrom && slab !== slabs.at(-1) && slab !== this.#blocks[0]?.slab) slabs.push(slab);
+      const isAlreadyListed = slab === slabs.at(-1);
+      if (at < reusedFrom || isAlreadyListed) continue;
+      const hasUnwrittenBlocks = slab === this.#blocks[0]?.slab;
+      if (!hasUnwrittenBlocks) slabs.push(slab);
     }
     this.#writer?.reuse(slabs);
   }

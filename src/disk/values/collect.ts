@@ -1,6 +1,5 @@
 /**
- * Reclaims the space of dropped rows: copies a run of neighbouring value files into a new one and leaves those rows
- * out.
+ * Reclaims the space of dropped rows: chooses adjacent value files, and copies them into a new one without those rows.
  *
  * The store continues to work during the copy. Only rows whose drop was committed before the copy began are left out.
  * Rows dropped later are marked in the new file when it replaces the old ones.
@@ -21,44 +20,49 @@ export interface Source {
 }
 
 /** Rules for choosing files. `isEligible` says which files may be copied now. */
-export interface RunRules {
+export interface SelectionRules {
   readonly fileBytes: number;
-  /** Whether to also copy files that have only a few dropped rows. */
-  readonly isEager: boolean;
+  /** Whether a defragmentation was requested. It also copies files that have only a few dropped rows. */
+  readonly isDefragmenting: boolean;
   isEligible(valueFile: ValueFile): boolean;
   liveBytesOf(valueFile: ValueFile): number;
 }
 
-/** Picks the first run of adjacent files that is worth copying and whose live rows fit into one file, if any. */
-export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): ValueFile[] {
-  let run: ValueFile[] = [];
+/** Picks the first adjacent files that are worth copying and whose live rows fit into one file, if there are any. */
+export function pickAdjacentFiles(valueFiles: readonly ValueFile[], rules: SelectionRules): ValueFile[] {
+  let files: ValueFile[] = [];
   let liveBytes = 0;
   for (const valueFile of valueFiles) {
     const live = rules.liveBytesOf(valueFile);
-    const isSparse =
-      live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2 || (rules.isEager && valueFile.droppedRows > 0);
-    if (!isSparse || !rules.isEligible(valueFile) || liveBytes + live > rules.fileBytes) {
-      if (isWorthwhile(run, rules)) return run;
-      run = [];
+    const isUnderHalfFull = live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2;
+    const isSparse = isUnderHalfFull || (rules.isDefragmenting && valueFile.droppedRows > 0);
+    const isCandidate = isSparse && rules.isEligible(valueFile);
+    if (!isCandidate || liveBytes + live > rules.fileBytes) {
+      if (isWorthwhile(files, rules)) return files;
+      files = [];
       liveBytes = 0;
     }
-    if (!isSparse || !rules.isEligible(valueFile)) continue;
-    run.push(valueFile);
+    if (!isCandidate) continue;
+    files.push(valueFile);
     liveBytes += live;
   }
-  return isWorthwhile(run, rules) ? run : [];
+  return isWorthwhile(files, rules) ? files : [];
 }
 
 /** Picks the file with the largest share of dropped bytes, if that is at least a tenth. */
-export function pickSparsest(valueFiles: readonly ValueFile[], { isEligible, liveBytesOf }: RunRules): ValueFile[] {
+export function pickSparsest(
+  valueFiles: readonly ValueFile[],
+  { isEligible, liveBytesOf }: SelectionRules,
+): ValueFile[] {
   const liveShare = (file: ValueFile) => liveBytesOf(file) / file.plainBytes;
   const sparse = valueFiles.filter((file) => isEligible(file) && liveShare(file) <= 0.9);
   return sparse.sort((a, b) => liveShare(a) - liveShare(b)).slice(0, 1);
 }
 
-function isWorthwhile(run: readonly ValueFile[], { isEager, liveBytesOf }: RunRules): boolean {
-  if (run.length > 1) return true;
-  return run.some((file) => (isEager ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
+/** Merging files always helps. A single file needs enough dropped rows, or a small one would be copied forever. */
+function isWorthwhile(files: readonly ValueFile[], { isDefragmenting, liveBytesOf }: SelectionRules): boolean {
+  if (files.length > 1) return true;
+  return files.some((file) => (isDefragmenting ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
 }
 
 /**
@@ -75,14 +79,15 @@ export async function copyLiveRows(
   for await (const { bytes, index, rows, plainBytes } of pieces) {
     await writeWithReserve(into.file, bytes, into.length, retry);
     into.index.unpack(index);
-    Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, isRecoded: true });
+    Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, wasCompressionTried: true });
     if (into.length - into.writtenBytes >= io.scaled(syncIntervalBytes)) {
       await into.file.sync();
       into.writtenBytes = into.length;
     }
     checkAbort();
   }
-  if (!into.isRecoded) return false;
+  // No piece arrived: the copy was only meant to compress the rows, and they do not compress.
+  if (!into.wasCompressionTried) return false;
   into.index.trim();
   await into.file.sync();
   await io.syncFolder(folder);

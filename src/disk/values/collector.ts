@@ -1,14 +1,16 @@
 /**
- * Reclaims the space of dropped rows by copying neighbouring value files into one without them. Copies are compressed,
- * so an idle collector also copies full files just to compress them.
+ * Reclaims the space of dropped rows by copying adjacent value files into one without them. Copies are compressed, so
+ * an idle collector also copies full files just to compress them.
  *
  *     begin: chooses the files and starts to copy them in the background
  *     install: replaces them with the copy, and removes files without live rows, in one transaction of the catalog
  *
- * `debt.ts` decides how much of the time is spent on copies.
+ * `backlog.ts` decides how much of the time is spent on copies.
  *
- * Rule: only rows that are in the catalog are copied, and only rows whose drop is in the catalog are left out. Both
- * steps therefore run between two commits.
+ * Rule: a copy contains only committed rows, and leaves out only rows whose drop is committed. Suppose that it left out
+ * a row that a compaction had just dropped, and the member crashed after the install but before the next commit. The
+ * member would restart in the state before the compaction, with that row missing. Both steps therefore run between
+ * commits.
  *
  * Rule: a copy is optional. If it fails, or would fill the disk, it is deleted and the store continues.
  */
@@ -20,10 +22,17 @@ import { printBytes } from '../../base/text/go-text.js';
 import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
 import { type DiskReserve, isDiskFull } from '../space/disk-reserve.js';
+import { type Backlog, dutyCycleOf, pauseMsOf } from './backlog.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, updateOf } from './changes.js';
-import { copyLiveRows, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
-import { type Debt, dutyCycleOf, pauseMsOf } from './debt.js';
+import {
+  copyLiveRows,
+  eachDroppedSince,
+  pickAdjacentFiles,
+  pickSparsest,
+  type SelectionRules,
+  type Source,
+} from './collect.js';
 import type { HeldFiles } from './held-files.js';
 import type { RecodeSource, RecodeTask } from './recode.js';
 import { Recoder } from './recoder.js';
@@ -46,8 +55,8 @@ export interface CollectorDeps {
   readonly mayUseThread: boolean;
   /** The total bytes appended to the store, used to detect writes. */
   readonly appendedBytes: () => number;
-  /** How many more bytes open views may pin on disk before the store nears its quota. */
-  readonly holdableBytes: () => number;
+  /** How much the store may still grow before it nears its quota. Files that are kept for views count too. */
+  readonly bytesUntilNearQuota: () => number;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isNearQuota: () => boolean;
   /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
@@ -56,15 +65,15 @@ export interface CollectorDeps {
   readonly onCopyFailed: (reason: string) => void;
 }
 
-/** `all` compresses every full file, `copies` only those that are copied anyway. */
-export type Compression = 'all' | 'copies';
+/** `all` compresses every full file. `whenReclaiming` compresses only files that are copied to reclaim space. */
+export type Compression = 'all' | 'whenReclaiming';
 
 /** Called on completion, with a one-line error message if it failed. */
 export type CollectCallback = (error: string | undefined) => void;
 
 /**
- * Caps the space that a copy must leave free for the log and commits, which is otherwise the size of the copy. A
- * `DiskReserve` applies its own margin instead.
+ * A copy must leave free space for the log and for commits: as much as its own size, up to this limit. If there is a
+ * `DiskReserve`, its margin applies instead.
  */
 const marginBytesMax = 16 << 20;
 /** Background copies pause for this long after a failure. */
@@ -81,6 +90,10 @@ interface Copy {
   readonly liveBytes: number;
   isComplete: boolean;
 }
+
+const isTransientError = (cause: unknown): boolean => isDiskFull(cause) || codeOf(cause) === 'EMFILE';
+
+const awaitsCompression = (file: ValueFile): boolean => !file.isCompressed && !file.wasCompressionTried;
 
 const recodeSourceOf = ({ valueFile: { path, index, length, rows }, omitted }: Source): RecodeSource => ({
   path,
@@ -178,10 +191,12 @@ export class Collector {
     counters.commitRebalanceSeconds.observe((io.nowMs() - startedMs) / 1000);
   }
 
+  /** Whether the file has stopped growing, and the catalog has all its blocks. */
   #isCommitted(file: ValueFile): boolean {
     return file !== this.#deps.valueFiles.last && !this.#deps.changes.hasUnsealedBlocks(file);
   }
 
+  /** Whether the file can be removed without a copy: all its rows are dropped, and those drops are committed. */
   #isDead(file: ValueFile): boolean {
     if (file.droppedRows < file.rows || !this.#isCommitted(file)) return false;
     const isCopied = this.#copy?.sources.some(({ valueFile }) => valueFile === file) === true;
@@ -192,40 +207,42 @@ export class Collector {
   begin(): void {
     if (this.#copy !== undefined || this.#isStopped) return;
     const { io, changes, fileBytes, wake } = this.#deps;
-    const isEager = this.#requests.length > 0;
-    const rules: RunRules = {
+    const isDefragmenting = this.#requests.length > 0;
+    const rules: SelectionRules = {
       fileBytes,
-      isEager,
-      isEligible: (valueFile) => this.#isCommitted(valueFile) && (!isEager || this.#requestedFiles.has(valueFile)),
+      isDefragmenting,
+      isEligible: (valueFile) =>
+        this.#isCommitted(valueFile) && (!isDefragmenting || this.#requestedFiles.has(valueFile)),
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     };
-    const isWriting = this.#detectRecentWrites();
-    const run = this.#runToReclaim(rules);
-    if (run.length === 0) this.finishRequests();
+    const hasRecentWrites = this.#detectRecentWrites();
+    const files = this.#filesToReclaim(rules);
+    if (files.length === 0) this.finishRequests();
     // The callbacks may have stopped the collector, or requested a commit.
-    if (run.length === 0 && isEager) return wake();
-    const toCompress = run.length === 0 ? this.#fileToCompress(rules) : undefined;
+    if (files.length === 0 && isDefragmenting) return wake();
+    const toCompress = files.length === 0 ? this.#fileToCompress(rules) : undefined;
     this.#cancelRetry?.();
-    if (toCompress === undefined && run.length === 0) {
+    if (toCompress === undefined && files.length === 0) {
       this.#cancelRetry = io.after(recheckMs, wake);
       return;
     }
-    const share = isEager ? 1 : this.#dutyCycle();
-    const resumeAtMs = this.#lastCopy.endedMs + (isWriting ? pauseMsOf(this.#lastCopy.tookMs, share) : 0);
-    const delayMs = isEager ? 0 : Math.max(resumeAtMs, this.#pausedUntilMs) - io.nowMs();
+    const dutyCycle = isDefragmenting ? 1 : this.#dutyCycle();
+    const resumeAtMs = this.#lastCopy.endedMs + (hasRecentWrites ? pauseMsOf(this.#lastCopy.tookMs, dutyCycle) : 0);
+    const delayMs = isDefragmenting ? 0 : Math.max(resumeAtMs, this.#pausedUntilMs) - io.nowMs();
     if (delayMs > 0) {
       // Check again later, because no commit may follow.
       this.#cancelRetry = io.after(Math.min(delayMs, idleAfterMs), wake);
       return;
     }
     // Under write load, defer compression, because the surviving rows may soon be dropped too.
-    const staysPlain = toCompress === undefined && isWriting && !isEager && !run.some((file) => file.isCompressed);
+    const isBackgroundReclaim = toCompress === undefined && !isDefragmenting;
+    const skipsCompression = isBackgroundReclaim && hasRecentWrites && !files.some((file) => file.isCompressed);
     try {
-      if (toCompress !== undefined) toCompress.isRecoded = true;
+      if (toCompress !== undefined) toCompress.wasCompressionTried = true;
       this.#startCopy(
-        toCompress ? [toCompress] : run,
-        toCompress ? 'required' : staysPlain ? 'none' : 'optional',
-        share === 1,
+        toCompress ? [toCompress] : files,
+        toCompress ? 'required' : skipsCompression ? 'none' : 'optional',
+        dutyCycle === 1,
       );
     } catch (cause) {
       this.#onCopyError(cause, toCompress !== undefined);
@@ -238,65 +255,68 @@ export class Collector {
     return io.nowMs() - this.#lastWrite.atMs < idleAfterMs;
   }
 
-  get debt(): Debt {
+  get backlog(): Backlog {
     const { valueFiles, compression } = this.#deps;
-    const debt = { deadBytes: 0, liveBytes: 0, plainBytes: 0 };
+    const backlog = { deadBytes: 0, liveBytes: 0, plainBytes: 0 };
     for (const file of valueFiles.all) {
-      debt.deadBytes += file.droppedBytes;
-      debt.liveBytes += file.plainBytes - file.droppedBytes;
-      if (compression === 'all' && !file.isCompressed && !file.isRecoded) debt.plainBytes += file.length;
+      backlog.deadBytes += file.droppedBytes;
+      backlog.liveBytes += file.plainBytes - file.droppedBytes;
+      if (compression === 'all' && awaitsCompression(file)) backlog.plainBytes += file.length;
     }
-    return debt;
+    return backlog;
   }
 
   #dutyCycle(): number {
     const { fileBytes, freeBytes, isNearQuota } = this.#deps;
-    return isNearQuota() ? 1 : dutyCycleOf(this.debt, { fileBytes, freeBytes: freeBytes() });
+    return isNearQuota() ? 1 : dutyCycleOf(this.backlog, { fileBytes, freeBytes: freeBytes() });
   }
 
-  /** Picks the files to reclaim. If the best run does not fit on the disk, picks the file with the smallest copy. */
-  #runToReclaim(rules: RunRules): ValueFile[] {
+  /** Picks the files to reclaim. If their copy does not fit on the disk, picks the file with the smallest copy. */
+  #filesToReclaim(rules: SelectionRules): ValueFile[] {
     const { valueFiles, isNearQuota, freeBytes } = this.#deps;
-    const run = pickRun(valueFiles.all, rules);
-    if (run.length === 0) return !rules.isEager && isNearQuota() ? pickSparsest(valueFiles.all, rules) : run;
-    if (this.#copyBytesOf(run) <= freeBytes()) return run;
-    const singles = valueFiles.all.filter((file) => pickRun([file], rules).length > 0);
+    const files = pickAdjacentFiles(valueFiles.all, rules);
+    if (files.length === 0)
+      return !rules.isDefragmenting && isNearQuota() ? pickSparsest(valueFiles.all, rules) : files;
+    if (this.#copyBytesOf(files) <= freeBytes()) return files;
+    const singles = valueFiles.all.filter((file) => pickAdjacentFiles([file], rules).length > 0);
     singles.sort((a, b) => this.#copyBytesOf([a]) - this.#copyBytesOf([b]));
-    return singles.length > 0 ? singles.slice(0, 1) : run;
+    return singles.length > 0 ? singles.slice(0, 1) : files;
   }
 
   /** The expected size of a copy. */
-  #copyBytesOf(run: readonly ValueFile[]): number {
+  #copyBytesOf(files: readonly ValueFile[]): number {
     const bytesOf = (file: ValueFile) =>
       (this.#deps.changes.liveBytesOf(file) * file.length) / Math.max(1, file.plainBytes);
-    return Math.round(run.reduce((bytes, file) => bytes + bytesOf(file), 0));
+    return Math.round(files.reduce((bytes, file) => bytes + bytesOf(file), 0));
   }
 
   /**
-   * Picks a file to compress, if the copy fits on the disk. Skips recent values, which watchers read. An open view pins
-   * the original on disk, so such a file is picked only if the extra space will not get the view evicted.
+   * Picks a file to compress, if the copy fits on the disk. Skips the newest values, which watchers still read.
+   *
+   * If an open view includes the file, the original stays on disk beside its copy, so compressing it takes space at
+   * first. That could make `HeldFiles` evict the view, and abort a snapshot transfer for the sake of optional work.
+   * Such a file is therefore picked only if there is ample space, both on the disk and under the quota.
    */
-  #fileToCompress({ isEligible, fileBytes }: RunRules): ValueFile | undefined {
-    const { valueFiles, compression, held, counters, freeBytes, holdableBytes } = this.#deps;
+  #fileToCompress({ isEligible, fileBytes }: SelectionRules): ValueFile | undefined {
+    const { valueFiles, compression, held, counters, freeBytes, bytesUntilNearQuota } = this.#deps;
     if (compression !== 'all') return undefined;
     const recent = valueFiles.last.length < fileBytes / 4 ? valueFiles.all.at(-2) : undefined;
-    const waiting = valueFiles.all.filter(
-      (file) => !file.isCompressed && !file.isRecoded && file !== recent && isEligible(file),
-    );
+    const mayCompress = (file: ValueFile) => awaitsCompression(file) && isEligible(file);
+    const waiting = valueFiles.all.filter((file) => file !== recent && mayCompress(file));
     const free = waiting.length === 0 ? 0 : freeBytes();
-    const mayBeHeld = ({ length }: ValueFile) =>
-      length <= holdableBytes() && counters.heldBytes + 2 * length <= free / 2;
-    return waiting.find((file) => (held.isInView(file) ? mayBeHeld(file) : this.#copyBytesOf([file]) <= free));
+    const canKeepBoth = ({ length }: ValueFile) =>
+      length <= bytesUntilNearQuota() && counters.heldBytes + 2 * length <= free / 2;
+    return waiting.find((file) => (held.isInView(file) ? canKeepBoth(file) : this.#copyBytesOf([file]) <= free));
   }
 
-  #startCopy(run: readonly ValueFile[], compression: RecodeTask['compression'], isUrgent: boolean): void {
+  #startCopy(files: readonly ValueFile[], compression: RecodeTask['compression'], isUrgent: boolean): void {
     const { io, folder, valueFiles, changes, wake, reserve } = this.#deps;
     const startedMs = io.nowMs();
-    const liveBytes = Math.round(run.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
-    const neededBytes = this.#copyBytesOf(run);
+    const liveBytes = Math.round(files.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
+    const neededBytes = this.#copyBytesOf(files);
     const marginBytes = reserve === undefined ? Math.min(neededBytes, marginBytesMax) : 0;
     this.#requireSpace(neededBytes + marginBytes);
-    const sources = run.map((valueFile) => ({
+    const sources = files.map((valueFile) => ({
       valueFile,
       omitted: valueFile.droppedBits(changes.droppedIn(valueFile)),
     }));
@@ -310,7 +330,7 @@ export class Collector {
     const onCopied = (isComplete: boolean) => {
       copy.isComplete = isComplete;
       this.#lastCopy = { endedMs: io.nowMs(), tookMs: io.nowMs() - startedMs };
-      if (compression === 'none') copy.into.isRecoded = false;
+      if (compression === 'none') copy.into.wasCompressionTried = false;
       if (!isComplete) this.#discard();
     };
     this.#copying = copyLiveRows(io, folder, pieces, copy.into, {
@@ -330,9 +350,9 @@ export class Collector {
 
   #onCopyError(cause: unknown, isCompressionOnly: boolean): void {
     if (isBug(cause)) throw cause;
-    // Retry only transient errors. A damaged file would fail again.
-    if (isCompressionOnly && (isDiskFull(cause) || codeOf(cause) === 'EMFILE'))
-      for (const { valueFile } of this.#copy?.sources ?? []) valueFile.isRecoded = false;
+    // Let a later attempt compress the file only after a transient error. A damaged file would fail every time.
+    if (isCompressionOnly && isTransientError(cause))
+      for (const { valueFile } of this.#copy?.sources ?? []) valueFile.wasCompressionTried = false;
     this.#discard();
     if (this.#isStopped) return;
     this.#pausedUntilMs = this.#deps.io.nowMs() + failureBackoffMs;
@@ -344,7 +364,7 @@ export class Collector {
   #replace(copy: Copy): void {
     const { sources, into } = copy;
     const { catalog, valueFiles, changes } = this.#deps;
-    const committed = this.#carryDrops(copy);
+    const committed = this.#markRowsDroppedDuringCopy(copy);
     for (const { valueFile } of sources) {
       changes.forget(valueFile);
       catalog.removeValueFile(valueFile);
@@ -363,7 +383,7 @@ export class Collector {
    * Marks rows in the copy that were dropped while it was being made. Returns those whose drop is already committed,
    * because the catalog must record them now.
    */
-  #carryDrops({ sources, into, liveBytes }: Copy): number[] {
+  #markRowsDroppedDuringCopy({ sources, into, liveBytes }: Copy): number[] {
     const { changes } = this.#deps;
     const uncommitted = new Map(sources.map(({ valueFile }) => [valueFile, new Set(changes.droppedIn(valueFile))]));
     const committed: number[] = [];
@@ -373,6 +393,7 @@ export class Collector {
       liveBytes,
     );
     const rowsSince = files.reduce((left, { rows, droppedRows }) => left - (rows - droppedRows), into.rows);
+    // Only the total size of these rows is known, so each counts as the average.
     const bytes = Math.max(0, bytesSince) / rowsSince;
     eachDroppedSince(sources, (row, valueFile, old) => {
       if (uncommitted.get(valueFile)?.has(old)) changes.drop(into, row, bytes);

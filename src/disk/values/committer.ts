@@ -113,6 +113,7 @@ export class Committer {
     const blocks = commits.flatMap((commit) => commit.blocks);
     if (blocks.length > 0) {
       await writeBlocks(blocks, reserve?.retryWrite.bind(reserve));
+      // A block at offset 0 begins a new file, whose name must be durable before the catalog lists it.
       if (blocks.some(({ offset }) => offset === 0)) await io.syncFolder(folder);
       changes.onWritten(blocks);
     }

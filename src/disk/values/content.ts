@@ -17,7 +17,7 @@ export interface ContentOptions {
   readonly onFatal: (error: unknown) => void;
   /** Called when reclaiming space fails. The store keeps running and retries later. */
   readonly onCollectFailed?: (reason: string) => void;
-  /** The compression mode. Default: `copies`. */
+  /** Which files are compressed. Default: `whenReclaiming`. */
   readonly compression?: Compression;
   /** The memory that is left for the page cache. Without it, nothing is read ahead. */
   readonly pageCacheBytes?: (() => number) | undefined;
@@ -27,7 +27,7 @@ export interface ContentOptions {
 
 /** The parts of the store that survive `StoredValues.replace`, and accessors for its size. */
 type ContentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
-  Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'holdableBytes' | 'isNearQuota'>;
+  Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'bytesUntilNearQuota' | 'isNearQuota'>;
 
 /** The store's open files and the components that use them. `StoredValues.replace` creates a new set. */
 export interface Content {
@@ -42,7 +42,7 @@ export interface Content {
 
 export function openContent(options: ContentOptions, cacheBytes: number, deps: ContentDeps): Content {
   const { io, folder, held, counters } = deps;
-  const { reserve, onFatal, onCollectFailed: failed = () => {}, compression = 'copies' } = options;
+  const { reserve, onFatal, onCollectFailed: failed = () => {}, compression = 'whenReclaiming' } = options;
   const catalog: Catalog = new Catalog(folder, {
     io,
     reserve,
@@ -65,8 +65,8 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
     await collector.install();
     if (!collector.isStopped) await catalog.maintain();
     held.evictViews();
-    // Start no copy while a commit is pending: its changes are sealed but unwritten, and the collector would mistake
-    // them for committed.
+    // A commit may have been requested during the awaits above. Its changes have left `changes`, but are not durable
+    // yet. The collector would take them for committed, and leave out rows that a crash would still need.
     if (!committer.hasPending) collector.begin();
   };
   const committer = new Committer({ io, folder, catalog, changes, counters, reserve, onFatal, betweenCommits });
@@ -90,6 +90,7 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
 /** Stops the background work, and resolves once no commit or copy is running. The files stay open. */
 export async function stopContent({ committer, collector, catalog, readAhead }: Content): Promise<void> {
   collector.stop();
-  while (!committer.hasFailed && (committer.isRunning || collector.isCopying)) await committer.waitForRun();
+  const isBusy = () => committer.isRunning || collector.isCopying;
+  while (!committer.hasFailed && isBusy()) await committer.waitForRun();
   await Promise.all([collector.close(), catalog.stop(), readAhead.stop()]);
 }

@@ -94,6 +94,8 @@ function seek(page: Page, name: Bytes): number {
   return at;
 }
 
+const hasEntryAt = (page: Page, at: number, name: Bytes): boolean => at < page.end && compareName(page, at, name) === 0;
+
 /** Visits copies of the entries in [from, to), until the visitor returns false. */
 export function scanPages(
   pages: readonly Page[],
@@ -124,7 +126,7 @@ export class EntryTable {
   get(name: Bytes): Value | undefined {
     const page = this.#pages[pageFor(this.#pages, name)];
     const at = page === undefined ? 0 : seek(page, name);
-    return page && at < page.end && compareName(page, at, name) === 0 ? valueAt(page, at) : undefined;
+    return page && hasEntryAt(page, at, name) ? valueAt(page, at) : undefined;
   }
 
   snapshot(): readonly Page[] {
@@ -156,7 +158,7 @@ export class EntryTable {
     const number = pageFor(this.#pages, name);
     const page = this.#pages[number];
     const at = page === undefined ? 0 : seek(page, name);
-    if (page && at < page.end && compareName(page, at, name) === 0) this.#remove(number, at);
+    if (page && hasEntryAt(page, at, name)) this.#remove(number, at);
     if (value !== undefined) this.#insert(number, at, name, value);
   }
 
@@ -174,7 +176,8 @@ export class EntryTable {
     const page = this.#pages[number];
     const size = sizeOf(name, value);
     const fits = page !== undefined && !page.large && !isLarge(value) && page.end + size <= pageBytes;
-    if (!fits && page !== undefined && at > 0) {
+    const isAfterPageStart = page !== undefined && at > 0;
+    if (!fits && isAfterPageStart) {
       if (at < page.end) this.#pages.splice(number, 1, slicePage(page, 0, at), slicePage(page, at, page.end));
       // Insert the entry into the smaller half of the split page.
       return 2 * at < page.end ? this.#insert(number, at, name, value) : this.#insert(number + 1, 0, name, value);
@@ -189,7 +192,9 @@ export class EntryTable {
   #shift(number: number, at: number, by: number): Page {
     let page = this.#pages[number] as Page;
     const needed = page.end + Math.max(0, by);
-    if (page.epoch !== this.#epoch || needed > page.bytes.length || 4 * needed < page.bytes.length) {
+    const mayBeInSnapshot = page.epoch !== this.#epoch;
+    const needsResize = needed > page.bytes.length || 4 * needed < page.bytes.length;
+    if (mayBeInSnapshot || needsResize) {
       const bytes = new Uint8Array(Math.min(pageBytes, 2 * needed));
       bytes.set(page.bytes.subarray(0, page.end));
       this.#pages[number] = page = { bytes, end: page.end, large: undefined, epoch: this.#epoch };

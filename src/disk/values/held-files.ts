@@ -68,7 +68,10 @@ export class HeldFiles {
     ]);
   }
 
-  /** Marks the held files to be closed but not deleted on release, because their folder is about to be removed. */
+  /**
+   * Makes a release close the held files without deleting them. Called before the store's folder is replaced. The new
+   * store may use the same file names, so deleting by name later could remove one of its files.
+   */
   markUnlinked(): void {
     this.#held = this.#held.map(({ valueFile }) => ({ valueFile, release: () => valueFile.close() }));
   }

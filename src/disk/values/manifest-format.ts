@@ -112,15 +112,20 @@ export function readManifest(path: string, source: DatabaseSource, onSkip?: Skip
     const frame = offset + length > sizeBytes ? undefined : source.read(offset, length);
     return frame && isValidFrame(frame, offset, salt) ? frame : undefined;
   };
-  if (header === undefined && !(onSkip && frameAt(headerBytes))) throw new DamagedFile(path, damagedAt(0));
+  // A salvage can do without the header if the salt in it is intact, which a valid first frame proves.
+  const canSkipHeader = () => onSkip !== undefined && frameAt(headerBytes) !== undefined;
+  if (header === undefined && !canSkipHeader()) throw new DamagedFile(path, damagedAt(0));
   if (sizeBytes < syncedBytes && !onSkip)
     throw new DamagedFile(path, `bytes ${sizeBytes} to ${syncedBytes} are missing`);
   if (header === undefined) onSkip?.(0, headerBytes);
+  // The header may lag behind the last commit. Accept the later frames up to the last one that ends a commit.
   let length = syncedBytes;
   for (let at = length, frame = frameAt(at); frame !== undefined; frame = frameAt(at)) {
     at += frame.length;
-    if (int32At(frame, 4) < 0) length = at;
+    const endsCommit = int32At(frame, 4) < 0;
+    if (endsCommit) length = at;
   }
+  const isFrameStart = (offset: number) => mayBeginFrame(source, offset) && frameAt(offset) !== undefined;
   const content = { salt, syncedBytes, length, records: new EntryTable(), files: new EntryTable() };
   for (let at = headerBytes; at < length;) {
     const frame = frameAt(at);
@@ -128,7 +133,7 @@ export function readManifest(path: string, source: DatabaseSource, onSkip?: Skip
     else if (onSkip === undefined) throw new DamagedFile(path, damagedAt(at));
     else {
       const from = at++;
-      while (at < length && !(mayBeginFrame(source, at) && frameAt(at))) at++;
+      while (at < length && !isFrameStart(at)) at++;
       onSkip(from, at);
     }
   }

@@ -154,7 +154,9 @@ export class Manifest {
     await this.append(changes, retry);
     await this.sync();
     this.#switchValuesToDisk();
-    // Update the header without a sync. A stale header is safe, and the next commit syncs it.
+    // Update the header only now. If it shared the frames' sync, a power failure could keep the header and lose the
+    // frames, and a torn write would look like corruption. The header needs no sync of its own, because a start also
+    // reads the complete commits beyond the length in it.
     await writeFully(this.#openFile, this.#header, 0).catch((cause: unknown) => {
       if (!isDiskFull(cause)) throw cause;
     });
@@ -194,6 +196,7 @@ export class Manifest {
     }
   }
 
+  /** Frees the memory of the large values that were appended. They are read from this file from now on. */
   #switchValuesToDisk(): void {
     for (const [large, offset] of this.#appendedValues.splice(0)) {
       large.bytes = undefined;

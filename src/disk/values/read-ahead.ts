@@ -17,9 +17,16 @@ import type { ValueFile } from './value-file.js';
 const cachedMsMax = (bytes: number) => 0.04 + bytes / 1e6;
 /** The window in which cache misses are counted. Several are required, because a preempted read looks like a miss. */
 const sample = { waitsMin: 16, readsMax: 256, msMax: 1000 };
-/** The size of one prefetch. It cannot be canceled, so it suits the slowest disk: a fast read may be a cache hit. */
+/**
+ * The size of one prefetch, which cannot be canceled. It does not grow after fast reads, because those may have been
+ * cache hits. On a slow disk, the next large prefetch would then block the main thread's reads for seconds.
+ */
 const chunkBytes = 2 << 20;
-/** The time budget for prefetching, earned by waits. Each wait is capped, as a prefetch may have throttled the disk. */
+/**
+ * The time budget for prefetching, which grows with the time that the main thread waits. On a slow disk, its reads
+ * queue behind the prefetches, and those waits would keep prefetching going. So a wait adds to the budget only while
+ * nothing is being prefetched, and only up to `msMaxPerWait`.
+ */
 const credit = { msMin: 50, msMax: 250, msMaxPerWait: 1 };
 /** Value files may take this share of the page cache. The rest is left for the log, and for copies of files. */
 const pageCacheShare = 0.75;
@@ -55,6 +62,7 @@ export class ReadAhead {
     return bytes;
   }
 
+  /** Records how long a read took, and queues its file for prefetching if reads keep missing the page cache. */
   #observe(file: CachedFile, bytes: number, startedMs: number): void {
     const nowMs = this.io.nowMs();
     if (++this.#reads > sample.readsMax || nowMs - this.#sampleStartMs > sample.msMax) {

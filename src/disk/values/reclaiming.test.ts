@@ -1,5 +1,5 @@
 // Proves: files without live rows go even on a full disk, every defragmentation frees what was dropped before it, files
-// are compressed on a tight disk and beside an open view, and the share of copies grows with their debt.
+// are compressed on a tight disk and beside an open view, and the share of copies grows with their backlog.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { testIo } from '../fixtures/test-io.js';
-import { dutyCycleOf } from './debt.js';
+import { dutyCycleOf } from './backlog.js';
 import { committed, openStoredValues, type StoredValuesOptions } from './stored-values.js';
 
 const valueBytes = 10_000;
@@ -67,7 +67,7 @@ test('files are compressed on a disk that has room for little more than a copy',
   await until(() => store.files?.all.filter((file) => file.isCompressed).length === 4);
 });
 
-test('the share of copies grows with their debt, and with a lack of space', () => {
+test('the share of copies grows with their backlog, and with a lack of space', () => {
   const share = (deadBytes: number, plainBytes: number, freeBytes = 1e6) =>
     dutyCycleOf({ deadBytes, plainBytes, liveBytes: 800 }, { fileBytes: 100, freeBytes });
   deepEqual([share(0, 0), share(0, 400), share(0, 1600), share(0, 9000)], [1 / 16, 1 / 4, 1, 1]);

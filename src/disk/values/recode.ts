@@ -194,7 +194,7 @@ class SourceReader {
     return block.hasRow;
   }
 
-  /** Reads into the window. Reopens the file each time, because the thread may be terminated at any moment. */
+  /** Reads into the window. Keeps no file open, because the thread may be terminated at any moment, and leak it. */
   #read(offset: number, length: number): Bytes {
     if (this.#window.bytes.length < length) this.#window = byteView(new Uint8Array(length));
     this.#from = offset;

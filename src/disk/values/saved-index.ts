@@ -36,7 +36,10 @@ const ageMsMax = 4 * 60_000;
 const timeShareMax = 0.125;
 const retryDelayMs = 30_000;
 const tickMs = 500;
-/** How long to wait for a commit. A checkpoint is usable only once the values are committed up to its revision. */
+/**
+ * How long to wait before a new checkpoint replaces the old one. It may be ahead of the committed values, and a start
+ * would reject it until the next commit. A crash in between would then leave no usable checkpoint.
+ */
 const commitWaitMs = 200;
 const syncEveryBytes = 8 << 20;
 
@@ -108,8 +111,9 @@ export class IndexSaver {
     const saved = this.#saved;
     if (saved?.revision === revision) return false;
     const isLargeEnough = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= this.#io.scaled(replayBytesMin);
-    if (saved === undefined || compactedRevision > saved.revision || this.#io.nowMs() - saved.atMs > ageMsMax)
-      return isLargeEnough;
+    if (saved === undefined) return isLargeEnough;
+    const isStale = compactedRevision > saved.revision || this.#io.nowMs() - saved.atMs > ageMsMax;
+    if (isStale) return isLargeEnough;
     return this.#replayCost - saved.cost >= Math.max(this.#io.scaled(replayBytesMin), index.memoryBytes ?? 0);
   }
 

@@ -109,7 +109,10 @@ export class ScanReader {
     this.#skippedBytes += rowHeaderBytes + this.block.valueLength;
   }
 
-  /** Returns and resets the count of skipped bytes, which measures the scan's extra work. */
+  /**
+   * Returns and resets the count of skipped bytes. Visitors add it to the work of their slice. Otherwise a scan after a
+   * large compaction could pass over all the dropped rows in one turn.
+   */
   takeSkippedBytes(): number {
     const bytes = this.#skippedBytes;
     this.#skippedBytes = 0;
@@ -152,7 +155,8 @@ export class ScanReader {
     const { count } = valueFile.index;
     const dropped = this.#droppedIn(valueFile);
     if (dropped.droppedRows === 0) return;
-    // In the last file, `droppedRows` includes rows of the block that is still being filled.
+    // Skip a file whose rows are all dropped, unless it is the last. There, `droppedRows` includes rows of the block
+    // that is still being filled and `rows` does not, so the two can be equal while some rows are live.
     const isLast = this.#valueFileAt === this.#valueFiles.length - 1;
     if (!isLast && dropped.droppedRows === valueFile.rows) this.#blockAt = count;
     const from = this.#blockAt;
@@ -170,8 +174,9 @@ export class ScanReader {
 
   #openStored(valueFile: ValueFile, offset: number): void {
     const end = valueFile.endOf(this.#blockAt);
-    if (this.#bufferedFile !== valueFile || this.#to < end || this.#from > offset) this.#read(valueFile, offset, end);
-    else this.#skippedBytes += Math.max(0, offset - this.#usedTo);
+    const isBuffered = this.#bufferedFile === valueFile && end <= this.#to && offset >= this.#from;
+    if (isBuffered) this.#skippedBytes += Math.max(0, offset - this.#usedTo);
+    else this.#read(valueFile, offset, end);
     this.#usedTo = end;
     const damage = () => damagedBytes(valueFile.path, offset, end);
     if (!this.block.openStored(this.#buffer, offset - this.#from, end - this.#from, valueFile.dictionary, damage))

@@ -55,7 +55,8 @@ export function checkCatalog(folder: string, io = nodeIo): number {
     });
     return applied;
   } catch (cause) {
-    if (cause instanceof DamagedFile || (cause instanceof Error && 'syscall' in cause)) throw cause;
+    const isSystemError = cause instanceof Error && 'syscall' in cause;
+    if (cause instanceof DamagedFile || isSystemError) throw cause;
     throw new DamagedFile(path, `the catalog is damaged: ${errorText(cause)}`, { cause });
   } finally {
     catalog?.close();

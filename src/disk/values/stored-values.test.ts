@@ -64,7 +64,8 @@ test('both stores give the same answers, and committed changes survive a restart
 test('compressed files give the same answers and the same size, through drops and restarts', async () => {
   for (const fileBytes of [150_000, 700_000]) {
     const folder = newFolder();
-    const open = (compression: 'all' | 'copies') => openStoredValues(folder, { onFatal, fileBytes, compression });
+    const open = (compression: 'all' | 'whenReclaiming') =>
+      openStoredValues(folder, { onFatal, fileBytes, compression });
     const pair = new Pair(new Random(fileBytes), new MemoryValues(), open('all'));
     const common = pair.random.bytes(500);
     pair.valueFor = (length) => new Uint8Array(Buffer.alloc(3 * length, common)).fill(pair.main, 0, 9);
@@ -77,7 +78,7 @@ test('compressed files give the same answers and the same size, through drops an
       if (drops++ < 10) pair.drop();
     ok(statSync(files()[0]?.path ?? '').size < fileBytes / 5);
     ok(pair.stored.sizeBytes() > 0.9 * sizeBytes, 'the quota counts uncompressed bytes');
-    for (const compression of ['all', 'copies', 'all'] as const) {
+    for (const compression of ['all', 'whenReclaiming', 'all'] as const) {
       for (let i = 0; i < 50; i++) pair.drop();
       await committed(pair.stored);
       await pair.stored.close();
@@ -98,7 +99,7 @@ test('files that do not compress are not copied', async () => {
   while (store.openFiles < 4) pair.append();
   const [first, second] = store.files?.all ?? [];
   await committed(store);
-  while (!second?.isRecoded) await new Promise(setImmediate);
+  while (!second?.wasCompressionTried) await new Promise(setImmediate);
   equal(store.files?.all[0], first);
   await store.close();
 });

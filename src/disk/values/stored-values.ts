@@ -78,7 +78,10 @@ export class StoredValues implements ValueStore {
   readonly #held: HeldFiles;
   readonly #openContent: () => Content;
   #content: Content;
-  /** The old files, if a failed `replace` left them in `#content`. `#held` owns and closes them. */
+  /**
+   * The old files, if `replace` could not open the new ones. `#held` has taken them over, so `close` must skip them.
+   * Closing a descriptor twice could close a socket or another file that has been given its number since.
+   */
   #replaced: ValueFiles | undefined;
   readonly #checksums: ValueChecksums;
   #writer: BlockWriter;
@@ -115,7 +118,7 @@ export class StoredValues implements ValueStore {
         counters: this.#counters,
         freeBytes,
         appendedBytes: () => this.appendedBytes,
-        holdableBytes: () => nearQuotaShare * this.quotaBytes - this.sizeBytes(),
+        bytesUntilNearQuota: () => nearQuotaShare * this.quotaBytes - this.sizeBytes(),
         isNearQuota: () => this.#isNearQuota(),
       });
     this.#content = this.#openContent();
@@ -146,7 +149,8 @@ export class StoredValues implements ValueStore {
   append(main: number, sub: number, tombstone: boolean, value: Bytes): void {
     const writer = this.#writer;
     const { lastMain, lastSub } = writer;
-    check(main > lastMain || (main === lastMain && sub > lastSub), 'revisions are appended in ascending order');
+    const isAscending = main > lastMain || (main === lastMain && sub > lastSub);
+    check(isAscending, 'revisions are appended in ascending order');
     if (!writer.fits(value.length)) {
       this.#finishBlock();
       if (this.unwrittenBytes > this.#unwrittenBytesMax) this.#content.changes.spill();
@@ -275,7 +279,7 @@ export class StoredValues implements ValueStore {
   }
 
   get backlogBytes(): number {
-    const { deadBytes, plainBytes } = this.#content.collector.debt;
+    const { deadBytes, plainBytes } = this.#content.collector.backlog;
     return deadBytes + plainBytes;
   }
 
@@ -367,7 +371,8 @@ export class StoredValues implements ValueStore {
         this.#writer.lastSub = this.#block.sub;
       }
     }
-    if (last === undefined || last.isCompressed || last.length >= this.#fileBytes) valueFiles.tryRotate();
+    const canAppend = last !== undefined && !last.isCompressed && last.length < this.#fileBytes;
+    if (!canAppend) valueFiles.tryRotate();
   }
 
   #finishBlock(): void {
@@ -384,7 +389,9 @@ export class StoredValues implements ValueStore {
   #locate(main: number, sub: number): ValueFile | undefined {
     const { valueFiles, changes } = this.#content;
     const writer = this.#writer;
-    if (!writer.isEmpty && (main > writer.firstMain || (main === writer.firstMain && sub >= writer.firstSub))) {
+    const isInUnfinishedBlock =
+      !writer.isEmpty && (main > writer.firstMain || (main === writer.firstMain && sub >= writer.firstSub));
+    if (isInUnfinishedBlock) {
       this.#rowsBefore = valueFiles.last.rows;
       this.#block.reopen(writer.slab, writer.view, writer.start, writer.end);
       return valueFiles.last;

@@ -22,8 +22,11 @@ export class ValueFile {
   writtenBytes = 0;
   /** What `length` would be without compression. Quotas and `droppedBytes` count uncompressed bytes. */
   plainBytes = 0;
-  /** Set once this process has tried to compress its rows. */
-  isRecoded = false;
+  /**
+   * Keeps the collector from trying again to compress rows that do not shrink. It is not stored, so a restart resets
+   * it.
+   */
+  wasCompressionTried = false;
   rows = 0;
   droppedRows = 0;
   /** Size of the dropped rows. */

@@ -25,7 +25,8 @@ function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: OpenFil
     let last = first;
     for (from++; from < blocks.length; from++) {
       const next = blocks[from] as UnwrittenBlock;
-      if (next.slab !== first.slab || next.valueFile !== first.valueFile || next.start !== last.end) break;
+      const isAdjacent = next.slab === first.slab && next.valueFile === first.valueFile && next.start === last.end;
+      if (!isAdjacent) break;
       last = next;
     }
     yield { file: first.valueFile.file, bytes: first.slab.subarray(first.start, last.end), offset: first.offset };

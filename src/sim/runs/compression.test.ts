@@ -29,7 +29,7 @@ async function write(cluster: ScriptedCluster, puts: number, everyMs: number, af
 /** Until it restarts, the leader takes these files for ones that do not shrink. */
 async function leavePlainFiles(cluster: ScriptedCluster): Promise<void> {
   await write(cluster, 300, 10, () => {
-    for (const file of filesOf(cluster.leader)) file.isRecoded = true;
+    for (const file of filesOf(cluster.leader)) file.wasCompressionTried = true;
   });
   ok(plainFilesOf(cluster.leader).length >= 6);
 }

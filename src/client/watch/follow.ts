@@ -65,7 +65,7 @@ export async function* follow<Value>(
       yield { type: 'current', revision };
       if (target.lastReset() !== reset) continue;
       backoff.succeeded();
-      yield* target.watch({ revision: revision + 1, signal, waitsForRoom: false });
+      yield* target.watch({ revision: revision + 1, signal, waitsForQuota: false });
       return;
     } catch (cause) {
       if (cause instanceof EtcdError && cause.is('quotaExceeded')) {

@@ -114,7 +114,7 @@ export class WatchHub implements WatcherHost {
     this.#moving.add(watcher);
     try {
       let repeats = 0;
-      while (watcher.waitsForRoom !== false && (await this.#stream?.advanceIfCompacted(watcher))) {
+      while (watcher.waitsForQuota !== false && (await this.#stream?.advanceIfCompacted(watcher))) {
         await sleep(progressPauseMs(repeats++), undefined, { ref: false });
         if (!watcher.needsProgress) return;
       }

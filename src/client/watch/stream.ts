@@ -26,7 +26,7 @@ const rejectionWaitMs = 50;
 /** One of the watches that a stream serves. */
 export interface StreamWatch {
   /** Whether the watch waits for capacity when a quota rejects it. By default, only resumed watches do. */
-  readonly waitsForRoom?: boolean | undefined;
+  readonly waitsForQuota?: boolean | undefined;
   request(watchId: number): Init<WatchCreateRequest>;
   /** A key of the watch, and the revision at which it would resume. */
   readonly resumesAt: { readonly key: Bytes; readonly revision: number };
@@ -229,7 +229,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     this.#overQuota.delete(watcher);
     const cause = cancelErrorOf(cancelReason);
     if (cause?.is('quotaExceeded')) {
-      const waits = watcher.waitsForRoom ?? resumedWatches.has(watcher);
+      const waits = watcher.waitsForQuota ?? resumedWatches.has(watcher);
       this.#untried = [];
       if (waits) this.#overQuota.add(watcher);
       const delayMs = waits ? this.#scheduleQuotaRetry() : undefined;

@@ -23,7 +23,7 @@ export const pollMs = 500;
  */
 export async function untilChanged(keys: Namespace, what: Keys, options: WatchOptions): Promise<Change | undefined> {
   const signal = signalOf(options);
-  using watch = keys.watch(what, { ...options, signal, timeoutMs: undefined, waitsForRoom: false });
+  using watch = keys.watch(what, { ...options, signal, timeoutMs: undefined, waitsForQuota: false });
   try {
     return (await watch.next()).value;
   } catch (cause) {

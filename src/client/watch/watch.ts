@@ -30,7 +30,7 @@ export interface WatchOptions {
    */
   readonly timeoutMs?: number | undefined;
   /** See `StreamWatch`. @internal */
-  readonly waitsForRoom?: boolean;
+  readonly waitsForQuota?: boolean;
 }
 
 const filters = { put: [WatchCreateRequestFilterType.NODELETE], delete: [WatchCreateRequestFilterType.NOPUT] } as const;
@@ -60,7 +60,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
     this.#signal = signal;
     const spec = { ...space.span(keys), filters: only === undefined ? [] : filters[only], prevKv: previous };
     this.#watcher = new Watcher(hub, spec, revisionOf(revision) || undefined);
-    this.#watcher.waitsForRoom = options.waitsForRoom;
+    this.#watcher.waitsForQuota = options.waitsForQuota;
     if (signal?.aborted) this.#watcher.close(signal.reason);
     else {
       if (signal !== undefined) listenForAbort(signal, this.#abort);

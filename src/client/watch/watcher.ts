@@ -34,7 +34,7 @@ export class Watcher {
   /** True if a history reset ended the watch. */
   wasReset = false;
   /** @internal */
-  waitsForRoom: boolean | undefined;
+  waitsForQuota: boolean | undefined;
   /** Undefined until the watch knows its start revision. */
   #position: Position | undefined;
   readonly #events = new Feed<ReportedEvent>();

@@ -53,7 +53,7 @@ const readBatchSize = 100;
 
 /** Watches for messages from now on. */
 export const watchMessages = <Value>({ messages, signal }: Subscription<Value>): Watch<Value> =>
-  messages.watch({ prefix: '' }, { only: 'put', signal, waitsForRoom: true });
+  messages.watch({ prefix: '' }, { only: 'put', signal, waitsForQuota: true });
 
 /** Yields unread messages. `watch` must already be running, so that it captures new messages before they expire. */
 export async function* messagesOf<Value>(

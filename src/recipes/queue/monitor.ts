@@ -158,7 +158,7 @@ export class QueueMonitor {
     // This range spans the sections from `later` to `worker`, and excludes the keys of idle workers.
     const watch = this.#keys.watch(
       { from: this.#layout.later(), to: this.#layout.worker('~') },
-      { revision: revision + 1, signal, waitsForRoom: false },
+      { revision: revision + 1, signal, waitsForQuota: false },
     );
     const waitMs = Math.min(Math.max(dueMs - Date.now(), 0), timerMsMax);
     const timer = setTimeout(() => watch.close(), waitMs);

@@ -25,7 +25,7 @@ export class Feed implements StreamWatch {
   /**
    * If a quota rejects the feed, the stream reports that instead of retrying. `WatchGroup` then decides per watcher.
    */
-  readonly waitsForRoom = false;
+  readonly waitsForQuota = false;
   readonly #batches: EventBatch[] = [];
 
   constructor(

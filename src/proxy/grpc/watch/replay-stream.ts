@@ -17,7 +17,7 @@ import { ResumingStream } from './resuming-stream.js';
 
 /** The upstream watch of one watcher. It ends with its stream. */
 class ReplayWatch implements StreamWatch {
-  readonly waitsForRoom = false;
+  readonly waitsForQuota = false;
   /** The member's revision when it confirmed the watch. Infinite until then. */
   createdRev = Number.POSITIVE_INFINITY;
   /** Whether a progress request preceded the watch on its stream. */

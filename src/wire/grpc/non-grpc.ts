@@ -86,9 +86,9 @@ export class NonGrpcExchange {
   /** See `Exchange.buffering`. */
   buffering(bytes: number, expectedBytes: number): boolean {
     const call = this.#call;
-    this.#connection.countRequest(call, bytes);
+    this.#connection.admission.countRequest(call, bytes);
     if (expectedBytes === 0) call.usedMemory?.requestDone();
-    else if (!call.memory.expect(expectedBytes)) return this.#connection.mayWait(call);
+    else if (!call.memory.expect(expectedBytes)) return this.#connection.admission.mayWait(call);
     this.invite();
     return true;
   }
@@ -116,7 +116,7 @@ export class NonGrpcExchange {
     if (this.ended) return;
     this.#connection.http2.sender.enqueue(this.#call, bytes);
     this.#connection.http2.sender.pumpStream(this.#call);
-    this.#connection.updateAccount();
+    this.#connection.admission.updateAccount();
   }
 
   end(): void {

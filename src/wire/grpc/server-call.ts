@@ -178,7 +178,7 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
     sender.pumpStream(this);
     // A short last part would otherwise keep a whole chunk for as long as its client does not read.
     if (this.queuedBytes > 0 && this.unsentPartBytes === 0 && part.buffer.byteLength === chunkBytes) this.copyQueued();
-    this.connection.updateAccount();
+    this.connection.admission.updateAccount();
   }
 
   sendBorrowedPart(part: Bytes): void {
@@ -188,7 +188,7 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
     this.unsentPartBytes -= part.length;
     sender.pumpStream(this);
     sender.copyIfQueued(this, part);
-    this.connection.updateAccount();
+    this.connection.admission.updateAccount();
   }
 
   copyQueued(): void {
@@ -275,7 +275,7 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
       if (this.queuedBytes === 0) this.usedMemory.sent();
       else this.drainWanted = true;
     }
-    this.connection.updateAccount();
+    this.connection.admission.updateAccount();
   }
 
   private countSent(bytes: number): void {

@@ -2,8 +2,8 @@
  * One connection of a gRPC server.
  *
  * A call starts with its headers: `#startCall` finds the method, or rejects the call. Messages follow, and are read in
- * place if they lie within one chunk. `ServerCall` writes the response, and the connection's `Account`
- * says whether there is memory for more.
+ * place if they lie within one chunk. `ServerCall` writes the response, and `CallAdmission` decides whether
+ * there is memory for more.
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
@@ -13,10 +13,11 @@ import { errors } from '../errors.js';
 import { Connection, pingTimeoutReason } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
-import { errorCode, frameBytesMax, windowBytesDefault } from '../http2/protocol.js';
+import { errorCode, frameBytesMax } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import type { Tracer } from '../traces/tracer.js';
-import { Account, callBytes, type TransitBudget, transitSizes } from '../transit/budget.js';
+import { Account, type TransitBudget, transitSizes } from '../transit/budget.js';
+import { CallAdmission, connectionWindowOf } from './call-admission.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { endCallSpan, startCallSpan } from './call-span.js';
 import { decompress, type Inflate } from './decompression.js';
@@ -53,18 +54,6 @@ const bogusPrefixPenalty = 21;
 const oversizePenalty = 3;
 
 const streamIdMax = 0x7fff_ffff;
-/** Node keeps two buffers of a TLS connection's largest read until it closes. This window keeps those reads small. */
-const crowdedTlsWindowBytes = 16 << 10;
-
-/** The memory of a call's headers beyond what `callBytes` includes. A field's objects take three times its listed overhead. */
-const extraHeadBytes = (block: HeaderBlock | undefined): number =>
-  block === undefined ? 0 : Math.max(0, block.listBytes + 64 * block.fields.length - 1536);
-
-/** What a client may have on its way before a change of its streams' windows reaches it. */
-function connectionWindowOf({ budget: transit, isUploader }: Account, limits: GrpcLimits, isSecure: boolean): number {
-  if (isSecure && transit.isCrowded && !isUploader) return crowdedTlsWindowBytes;
-  return Math.min(limits.connectionWindowBytes, Math.max(windowBytesDefault, Math.floor(transit.poolBytesMax / 8)));
-}
 
 export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<ServerCall> {
   readonly http2: Connection<ServerCall>;
@@ -74,15 +63,12 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   client: unknown = undefined;
   readonly deps: GrpcServerDeps;
   readonly account: Account;
+  readonly admission: CallAdmission;
   readonly okHeaders: RepeatedBlock;
   readonly okTrailers: RepeatedBlock;
   readonly #limits: GrpcLimits;
   readonly #receiver: MessageReceiver<ServerCall>;
   readonly #deadlines = new CallDeadlines();
-  /** The sum of the calls' `countedBytes`. */
-  #callBytes = 0;
-  /** Output that the socket has not handed to the kernel yet. */
-  #socketBytes = 0;
   /** Streams that failed while their method was sending. It is told at the next tick. */
   #uncanceled: ServerCall[] = [];
   /** Once the server stops: until when long-lived calls may catch up. */
@@ -100,6 +86,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.http2 = new Connection('server', { ...limits, connectionWindowBytes }, this, host);
     this.http2.sender.limits = this.account.sendLimits;
     this.#receiver = new MessageReceiver(this.http2, limits, this, deps.inboxes);
+    this.admission = new CallAdmission(this, this.#receiver, limits);
     const { encoder } = this.http2.sender;
     this.okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
     this.okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);
@@ -111,7 +98,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.#adjustWindows();
     this.http2.receive(chunk, nowMs);
     if (this.account.isUploader) this.#adjustWindows();
-    this.updateAccount();
+    this.admission.updateAccount();
     // A header block cannot be skipped or delayed, because it changes the table of all later ones.
     if (this.http2.incompleteBytes > 2 * frameBytesMax && !this.account.admitsStream)
       this.http2.fail(errorCode.enhanceYourCalm, 'no memory for headers');
@@ -122,8 +109,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   flushed(socketBytes: number): void {
-    this.#socketBytes = socketBytes;
-    this.updateAccount();
+    this.admission.flushed(socketBytes);
   }
 
   get isOverdrawn(): boolean {
@@ -134,7 +120,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   tick(nowMs: number): void {
     this.http2.tick(nowMs);
     this.#adjustWindows();
-    this.updateAccount();
+    this.admission.updateAccount();
     if (this.#uncanceled.length > 0) this.#cancelFailed();
     if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
     if (this.#catchUpUntilMs !== undefined) this.#endLongLived();
@@ -152,41 +138,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   // Memory
 
-  updateAccount(): void {
-    const { queuedBytes, output } = this.http2.sender;
-    const outputBytes = queuedBytes + output.pendingBytes + Math.max(this.#socketBytes, output.pinnedBytes);
-    this.account.update(this.#callBytes + this.#receiver.heldBytes + this.http2.incompleteBytes + outputBytes);
-  }
-
-  /** Counts `bytes` for the request that the call's method or endpoint holds. */
-  countRequest(call: ServerCall, bytes: number): void {
-    if (call.closed) return;
-    const countedBytes = callBytes + extraHeadBytes(call.head?.block) + bytes;
-    this.#callBytes += countedBytes - call.countedBytes;
-    call.countedBytes = countedBytes;
-  }
-
   #adjustWindows(): void {
-    const { transit } = this.deps;
-    const streamBytes = transit.isNarrow ? transitSizes.smallBytes : this.#limits.streamWindowBytes;
-    if (!this.http2.setWindows(streamBytes, connectionWindowOf(this.account, this.#limits, this.info.secure))) return;
+    if (!this.admission.adjustWindows()) return;
     for (const call of [...this.http2.all()]) this.invite(call);
   }
 
   mayComplete(call: ServerCall, length: number): boolean {
-    if (this.info.secure && length > crowdedTlsWindowBytes) this.account.becomeUploader();
-    if (length <= transitSizes.smallBytes || call.memory.expect(length)) return true;
-    this.mayWait(call);
-    return false;
-  }
-
-  /** Refuses a large request without a claim if the pool has no room for what has arrived of it. */
-  mayWait(call: ServerCall, uncountedBytes = 0): boolean {
-    this.updateAccount();
-    if (this.account.admitsLarge(uncountedBytes)) return true;
-    this.deps.transit.decisions?.record('transitFull');
-    this.evict(call);
-    return false;
+    return this.admission.mayComplete(call, length);
   }
 
   invite(call: ServerCall): void {
@@ -201,7 +159,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.isRepeatable) this.http2.refuseStream(call);
     else this.http2.reset(call, errorCode.cancel);
     if (!wasEnded) this.#cancel(call, true);
-    this.updateAccount();
+    this.admission.updateAccount();
   }
 
   cancelLater(call: ServerCall): void {
@@ -213,11 +171,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   closed(call: ServerCall): void {
-    this.#callBytes -= call.countedBytes;
-    call.countedBytes = 0;
-    if (call.usedMemory === undefined) return;
-    this.updateAccount();
-    call.usedMemory.close();
+    this.admission.release(call);
   }
 
   // Starting calls
@@ -227,15 +181,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
    * retries only once, and etcd's client retries only reads.
    */
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
-    const { account, deps } = this;
-    this.updateAccount();
-    const headBytes = extraHeadBytes(block);
-    const hasRoomForHead = headBytes <= transitSizes.smallBytes || account.admitsLarge(headBytes);
-    const isAdmitted =
-      account.admitsCall || (deps.registry.headOf(block).method?.isLongLived === true && account.admitsStream);
-    if (isAdmitted && hasRoomForHead) return new ServerCall(id, this);
-    deps.transit.decisions?.record('transitFull');
-    return undefined;
+    return this.admission.admitsCall(block) ? new ServerCall(id, this) : undefined;
   }
 
   headers(call: ServerCall, block: HeaderBlock, ended: boolean): void {
@@ -247,9 +193,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const head = this.deps.registry.headOf(block);
     call.head = head;
     call.path = head.path;
-    // The limit on watchers includes their streams.
-    if (head.method?.kind !== 'bidi' || head.path !== watchPath) this.countRequest(call, 0);
-    else if (extraHeadBytes(block) > 0) this.countRequest(call, -callBytes);
+    this.admission.countHead(call, head);
     if (head.isNonGrpc && this.deps.nonGrpc !== undefined) {
       call.nonGrpc = new NonGrpcExchange(this, call);
       call.isCancelFree = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
@@ -316,7 +260,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (inflated.message === undefined) return;
     // Its size was unknown until now, so no claim covers it.
     const { length } = inflated.message;
-    if (length <= transitSizes.smallBytes || this.mayWait(call, length))
+    if (length <= transitSizes.smallBytes || this.admission.mayWait(call, length))
       this.#deliver(call, inflated.message, 0, length);
   }
 
@@ -324,7 +268,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const { method } = call;
     if (method === undefined || call.ended) return;
     if (method.kind === 'bidi' || method.kind === 'clientStream' || call.messages > 0) call.usedMemory?.requestDone();
-    else if (!this.#keepRequest(call, end - start)) return;
+    else if (!this.admission.keepRequest(call, end - start)) return;
     call.messages++;
     // Canceling is free from here on, unless there is a stream limit that it could evade (CVE-2023-44487).
     if (this.#limits.concurrentStreamsMax > streamIdMax) call.isCancelFree = true;
@@ -347,20 +291,6 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       case 'bidi':
         return method.message(call, bytes, start, end);
     }
-  }
-
-  /** Counts a request until its call ends. Returns false if the call was refused instead. */
-  #keepRequest(call: ServerCall, bytes: number): boolean {
-    this.countRequest(call, bytes);
-    if (bytes <= transitSizes.smallBytes && call.usedMemory === undefined) return true;
-    this.updateAccount();
-    call.usedMemory?.received(bytes);
-    // A lock or an election may wait for days, and a stream waits for its client to half-close.
-    const mayLast = call.method?.isLongLived === true || call.method?.kind === 'serverStream';
-    if (!mayLast || call.memory.leaveLane()) return true;
-    this.deps.transit.decisions?.record('transitFull');
-    this.evict(call);
-    return false;
   }
 
   /** Handles the client's half-close. On a paused call, it does nothing until `resume` calls it again. */
@@ -496,6 +426,5 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 }
 
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive';
-const watchPath = '/etcdserverpb.Watch/Watch';
 const noMessageText = 'cardinality violation: received no request message from non-client-streaming RPC';
 const tooManyMessagesText = 'cardinality violation: received multiple request messages for non-client-streaming RPC';

@@ -21,22 +21,15 @@ import type { ErrorName } from '../wire/errors.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize, writeRangeKvPrefix, writeRangeTrailer } from '../wire/messages/kv-responses.js';
-import { highOf, lowOf } from '../wire/proto/int64.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
 import type { PageCounts } from './page-counts.js';
 import type { DetachStatus, PinnedReader } from './pins.js';
-import { RangeEntries } from './range-entries.js';
+import type { RangeEntries } from './range-entries.js';
 import { RangeQuery, valueSource } from './range-query.js';
 import { RangeSelection } from './range-selection.js';
+import { RangeWindow } from './range-window.js';
 import type { Store } from './store.js';
-
-/** The size limit of a keys-only window, which holds the encoded keys. */
-const windowBytesMax = 256 << 10;
-/** The limits of a window while memory is short. */
-const shortWindow = { keys: 32, bytes: 1024 };
-/** The memory of a key in the window. */
-const entryBytes = 24;
 
 export class RangeCursor implements PinnedReader {
   /** The revision that this range reads. */
@@ -57,8 +50,6 @@ export class RangeCursor implements PinnedReader {
 
   /** Set for one part of a larger response. Omits `more` and `count`, and counts nothing beyond the limit. */
   kvsOnly = false;
-  /** Makes the windows small, at the cost of more scans of the index. It must not change during a range. */
-  isShortOfMemory = false;
   /** Overrides the protobuf tag of each key-value, to return them as the `prev_kv` of a write. */
   kvTag: number | undefined;
 
@@ -68,21 +59,19 @@ export class RangeCursor implements PinnedReader {
 
   readonly #store: Store;
   readonly #query = new RangeQuery();
-  readonly #window = new RangeEntries();
+  readonly #window: RangeWindow;
   /** The selected keys, if the range is sorted or filtered. */
   readonly #selection: RangeSelection;
   #isSelected = false;
   #selecting: Work<void> | undefined;
   /** The entries to write, either the window or the selection. `#order` is undefined when they are already in order. */
-  #entries = this.#window;
+  #entries: RangeEntries;
   #order: Uint32Array | undefined;
   readonly #kv = new KeyValue();
   readonly #state = new KeyState();
   /** Undefined means "to the last key". */
   #end: Bytes | undefined;
   #isPinned = false;
-  /** True once the window is growing to hold all remaining keys, before a compaction drops them from the index. */
-  #isDetaching = false;
 
   // Progress of the plan.
   readonly #budget: Budget;
@@ -92,8 +81,6 @@ export class RangeCursor implements PinnedReader {
   #isLimitReached = false;
   /** The key where the walk continues. */
   #nextKey: Bytes = noBytes;
-  /** The first key after the current window, if there is one. */
-  #nextWindowKey: Bytes | undefined;
   #kvsBytes = 0;
   /** The count cache. Set only for a paginated read at an older revision. */
   #pageCounts: PageCounts | undefined;
@@ -108,19 +95,17 @@ export class RangeCursor implements PinnedReader {
   #entry = 0;
   #isPrefixWritten = false;
   #offset = 0;
-  /** Number of key-values in this window and those after it. */
-  #remaining = 0;
   #isTailWritten = false;
   /** Cost of the current call to `fill`. */
   #fillCost = 0;
 
   readonly #visitor: KeyVisitor = (key, state) => this.#visitKey(key, state);
-  readonly #refill: KeyVisitor = (key, state) => this.#window.count < this.#remaining && this.#addToWindow(key, state);
 
   /** `planSome` charges its work to `budget`. */
   constructor(store: Store, budget = new Budget()) {
     this.#store = store;
     this.#budget = budget;
+    this.#entries = this.#window = new RangeWindow(this.#query, this.#staged, this.#kv);
     this.#selection = new RangeSelection(store, this.#query, budget);
   }
 
@@ -133,9 +118,12 @@ export class RangeCursor implements PinnedReader {
 
   /** About how much memory the window takes, or may take before the plan is complete. */
   get windowBytes(): number {
-    if (this.isPlanned) return entryBytes * this.#window.count + this.#staged.bytes.length;
-    const { keys, bytes } = this.isShortOfMemory ? shortWindow : { keys: workSizes.windowKeys, bytes: windowBytesMax };
-    return entryBytes * keys + (this.#query.valueSource === valueSource.fromIndex ? bytes : 0);
+    return this.isPlanned ? this.#window.usedBytes : this.#window.bytesMax;
+  }
+
+  /** Makes the windows small, at the cost of more scans of the index. It must not change during a range. */
+  set isShortOfMemory(isShort: boolean) {
+    this.#window.isSmall = isShort;
   }
 
   invalidate(): void {
@@ -148,20 +136,19 @@ export class RangeCursor implements PinnedReader {
       this.plan(workSizes.readCost);
       return 'working';
     }
-    if (this.#nextWindowKey === undefined || this.isInvalid) return 'done';
-    if (!this.#isDetaching) {
-      const bytes =
-        this.#remaining * entryBytes + (this.#query.valueSource === valueSource.fromIndex ? this.#kvsBytes : 0);
+    const window = this.#window;
+    if (window.nextKey === undefined || this.isInvalid) return 'done';
+    if (!window.isUnbounded) {
+      const bytes = window.unboundedBytes(this.#kvsBytes);
       if (this.#store.checkMemory(bytes) !== undefined) {
         this.close();
         this.invalidate();
         return 'done';
       }
-      this.#isDetaching = true;
       this.heldBytes = bytes;
-      this.#window.reserve(this.#remaining);
+      window.removeLimits();
     }
-    this.#extendWindow(this.#nextWindowKey);
+    this.#extendWindow();
     return 'working';
   }
 
@@ -193,12 +180,12 @@ export class RangeCursor implements PinnedReader {
     this.count = this.returnedCount = this.bodyBytes = this.heldBytes = 0;
     this.#countKnown = this.#isLimitReached = this.#isPrefixWritten = this.#isTailWritten = false;
     this.#counted = this.#kvsBytes = this.#stagedAt = this.#entry = this.#offset = 0;
-    this.#nextWindowKey = this.#pageCounts = undefined;
-    this.#isSelected = this.#isDetaching = false;
+    this.#pageCounts = undefined;
+    this.#isSelected = false;
     this.#selecting = this.#order = undefined;
     this.#entries = this.#window;
     this.#staged.reset();
-    this.#window.count = 0;
+    this.#window.reset();
   }
 
   #planOne(key: Bytes): void {
@@ -285,7 +272,7 @@ export class RangeCursor implements PinnedReader {
     if (this.#isSelected) {
       const selection = this.#selection;
       if (!this.#query.matches(state)) return true;
-      selection.add(state, this.#lengthOf(key, state));
+      selection.add(state, this.#window.lengthOf(key, state));
       this.#isLimitReached = walkLimit > 0 && selection.matchedCount > walkLimit;
       return !this.#isLimitReached || !this.#countKnown;
     }
@@ -295,8 +282,8 @@ export class RangeCursor implements PinnedReader {
       return !this.#countKnown;
     }
     this.returnedCount++;
-    this.#kvsBytes += rangeKvSize(this.#lengthOf(key, state));
-    if (this.#nextWindowKey === undefined) this.#addToWindow(key, state);
+    this.#kvsBytes += rangeKvSize(this.#window.lengthOf(key, state));
+    if (this.#window.nextKey === undefined) this.#window.addKey(key, state);
     return true;
   }
 
@@ -308,37 +295,6 @@ export class RangeCursor implements PinnedReader {
     if (remaining === undefined) return;
     this.#countKnown = true;
     this.count = this.returnedCount + remaining;
-  }
-
-  /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
-  #addToWindow(key: Bytes, state: KeyState): boolean {
-    const keysMax = this.isShortOfMemory ? shortWindow.keys : workSizes.windowKeys;
-    const bytesMax = this.isShortOfMemory ? shortWindow.bytes : windowBytesMax;
-    if (!this.#isDetaching && (this.#window.count === keysMax || this.#staged.at > bytesMax)) {
-      this.#nextWindowKey = key.slice();
-      return false;
-    }
-    const length = this.#lengthOf(key, state);
-    this.#window.add(state, length, 0);
-    if (this.#query.valueSource === valueSource.fromIndex) {
-      writeRangeKvPrefix(this.#staged, length);
-      this.#kv.write(this.#staged);
-    }
-    return true;
-  }
-
-  /** Length of the `KeyValue` as it will be returned. If it is made from the index, `#kv` holds it afterwards. */
-  #lengthOf(key: Bytes, state: KeyState): number {
-    if (this.#query.valueSource === valueSource.stored) return state.storedBytes;
-    const kv = this.#kv;
-    kv.setKey(key, 0, key.length);
-    kv.setValue(key, 0, 0);
-    kv.createRevision = state.create;
-    kv.modRevision = state.main;
-    kv.version = state.version;
-    kv.leaseLo = lowOf(state.lease);
-    kv.leaseHi = highOf(state.lease);
-    return kv.sizeBytes();
   }
 
   #finishPlan(): void {
@@ -355,7 +311,7 @@ export class RangeCursor implements PinnedReader {
       this.#order = order;
     }
     this.isPlanned = true;
-    this.#remaining = this.returnedCount;
+    this.#window.remaining = this.returnedCount;
     this.bodyBytes = this.#kvsBytes;
     if (!this.kvsOnly) this.bodyBytes += (this.more ? 2 : 0) + (this.count === 0 ? 0 : 1 + varintSize(this.count));
   }
@@ -460,8 +416,10 @@ export class RangeCursor implements PinnedReader {
       this.#isPrefixWritten = true;
       return true;
     }
-    if (this.#nextWindowKey !== undefined) {
-      this.#nextWindow(this.#nextWindowKey);
+    if (this.#window.nextKey !== undefined) {
+      this.#window.advance();
+      this.#entry = 0;
+      this.#extendWindow();
       return true;
     }
     if (this.#isTailWritten || this.kvsOnly) return false;
@@ -470,19 +428,9 @@ export class RangeCursor implements PinnedReader {
     return true;
   }
 
-  #nextWindow(from: Bytes): void {
-    this.#remaining -= this.#window.count;
-    this.#entry = this.#window.count = 0;
-    this.#extendWindow(from);
-  }
-
-  #extendWindow(from: Bytes): void {
+  #extendWindow(): void {
     this.progress++;
-    this.#nextWindowKey = undefined;
-    const { index } = this.#store;
-    const next = index.scan(from, this.#end, this.#indexRevision, this.#refill, workSizes.readCost / 2);
-    this.#fillCost += next === undefined ? this.#window.count : workSizes.readCost / 2;
-    this.#nextWindowKey ??= next;
+    this.#fillCost += this.#window.extend(this.#store.index, this.#end, this.#indexRevision);
   }
 
   /** Pins the revision beyond this turn. `plan` and `fill` do so themselves when they stop early. */

@@ -1,12 +1,10 @@
 /**
- * A machine in a simulated cluster: whether a process runs on it, and when that process does its work.
+ * A machine in a simulated cluster: how a process starts on it, and how it ends. Its `EventLoop` decides when the
+ * process does its work.
  *
  *     down -> [start] -> up -> [pause] -> asleep -> [wake] -> up -> [power fails, killed, disk fails, removed] -> down
  *
  * Within a process, the member's lifecycle starts and halts servers, as in production.
- *
- * Input for a sleeping process is queued, like bytes in a socket. The process checks its timers only after it wakes,
- * when all of them are late.
  */
 
 import type { Passwords } from '../../auth/passwords.js';
@@ -30,6 +28,7 @@ import { withMeter } from '../checkers/codec-work.js';
 import type { NetworkHost, SimNetwork } from '../network/network.js';
 import type { Schedule } from '../schedule.js';
 import { type CrashMode, SimCrash } from './disk.js';
+import { EventLoop } from './event-loop.js';
 import { SimHost } from './host.js';
 import { SimExit, type SimIo } from './io.js';
 import { queuedPasswords } from './passwords.js';
@@ -38,9 +37,6 @@ import { HaltedProcess, repairDirectoryOf, stoppedFilesOf } from './repairs.js';
 import { openStorage } from './storage.js';
 import { watchedDecisions, watchedLog } from './watched-lifecycle.js';
 import type { LogObserver, SimWorld } from './world.js';
-
-/** A sleeping process queues at most this much input. The rest is lost with its connections. */
-const queuedMax = 2000;
 
 export interface MachineDeps {
   readonly schedule: Schedule;
@@ -56,18 +52,11 @@ export interface MachineDeps {
   readonly onEnd: (machine: Machine, host: SimHost | undefined, reason: ExitReason) => void;
 }
 
-interface DeferredAction {
-  readonly fn: () => void;
-  readonly isFromClient: boolean;
-}
-
 /** Why a process ended. With `halted`, only its server stopped, and the process keeps running. */
 export type ExitReason = 'power failed' | 'killed' | 'disk failed' | 'stopped' | 'removed' | 'halted';
 
 export class Machine implements NetworkHost {
   host: SimHost | undefined;
-  epoch = 0;
-  asleep = false;
   /** The member was removed or its disk is lost, so the machine never starts again. */
   retired = false;
   /** The disk's latency per call. */
@@ -77,31 +66,21 @@ export class Machine implements NetworkHost {
   turnMs = 0;
   /** The next turn is delayed by the thread's busy time, multiplied by this factor. */
   slowdown: number;
-  /** The thread's busy time when the last turn was scheduled. */
-  #busyMs = 0;
   /** The last time at which a fault kept the process from working at full speed. */
   #disturbedMs = 0;
   /** The last time at which another program had filled the disk. */
   #diskFullMs = Number.NEGATIVE_INFINITY;
   readonly #deps: MachineDeps;
+  readonly #loop: EventLoop;
   #io: SimIo | undefined;
   #supervisor: Supervisor | undefined;
   /** Set while the process runs no server. */
   #halted: HaltedProcess | undefined;
   /** An action requested by the lifecycle, deferred until the member's current call has returned. */
   #pendingAction: (() => void) | undefined;
-  #epochs = 0;
   #ticks = 0;
-  #queued: DeferredAction[] = [];
-  #tickDue = false;
-  #turnDue = false;
   #stoppingEpoch = -1;
-  #wakeAtMs = Number.POSITIVE_INFINITY;
-  #diskDue = false;
-  #isCheckDue = false;
   #isRunning = false;
-  /** Set while a server that has stopped closes its files. It gets no more input. */
-  #isClosing = false;
 
   constructor(
     readonly world: SimWorld,
@@ -109,6 +88,20 @@ export class Machine implements NetworkHost {
   ) {
     this.#deps = deps;
     this.slowdown = world.options.slowdown ?? 0;
+    this.#loop = new EventLoop(this, {
+      schedule: deps.schedule,
+      random: deps.random,
+      step: (fn, needsTurn) => this.#run(fn, needsTurn),
+      tick: () => this.#tick(),
+    });
+  }
+
+  get epoch(): number {
+    return this.#loop.epoch;
+  }
+
+  get asleep(): boolean {
+    return this.#loop.asleep;
   }
 
   get id(): MemberId {
@@ -143,7 +136,8 @@ export class Machine implements NetworkHost {
 
   #noteDisturbance(): void {
     const { nowMs } = this.#deps.schedule;
-    const isSlow = this.asleep || this.turnMs > 0 || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isClosing;
+    const isSlow =
+      this.asleep || this.turnMs > 0 || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#loop.isClosing;
     if (Number.isFinite(this.world.disk.capacityBytes)) this.#disturbedMs = this.#diskFullMs = nowMs;
     if (isSlow) this.#disturbedMs = nowMs;
   }
@@ -161,10 +155,12 @@ export class Machine implements NetworkHost {
     const { schedule, random } = this.#deps;
     const { world } = this;
     const { heartbeatMs, electionMs } = memberDefaults;
-    this.#newEpoch();
+    this.#loop.newEpoch();
     world.nowMs = schedule.nowMs;
     try {
-      const io = world.newIo(() => this.#scheduleCheck());
+      const io = world.newIo(() => {
+        if (!this.#isRunning) this.#loop.scheduleCheck();
+      });
       this.#io = io;
       const machine = this.#supervisedMachine(io);
       const files = stoppedFilesOf(io);
@@ -185,14 +181,6 @@ export class Machine implements NetworkHost {
     }
     this.#tickAfter(random.below(heartbeatMs), heartbeatMs / world.clockRate, this.#supervisor);
     this.#run(() => {});
-  }
-
-  /** Starts a new epoch: each server, and each halt between two servers, has its own connections. */
-  #newEpoch(): void {
-    this.epoch = ++this.#epochs;
-    this.#queued = [];
-    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = this.#isCheckDue = this.#isClosing = false;
-    this.#wakeAtMs = Number.POSITIVE_INFINITY;
   }
 
   #supervisedMachine(io: SimIo): SupervisedMachine {
@@ -261,7 +249,7 @@ export class Machine implements NetworkHost {
     const { passwordMs } = this.world.options;
     return passwordMs === undefined
       ? undefined
-      : queuedPasswords((fn) => this.#after(passwordMs, () => this.enter(fn)));
+      : queuedPasswords((fn) => this.#loop.after(passwordMs, () => this.enter(fn)));
   }
 
   #close(io: SimIo, done: () => void): void {
@@ -270,7 +258,7 @@ export class Machine implements NetworkHost {
     (host ?? this.#halted)?.snapshots?.stop();
     this.host = undefined;
     this.#halted = new HaltedProcess(world, io, this.#supervisor);
-    this.#newEpoch();
+    this.#loop.newEpoch();
     this.#deps.network.disconnect(this.id);
     this.#deps.onEnd(this, host, 'halted');
     host?.server.stop();
@@ -309,66 +297,21 @@ export class Machine implements NetworkHost {
     else this.#run(() => fn(halted), false);
   }
 
-  /** Schedules a check of the process after one of its promises has done work. */
-  #scheduleCheck(): void {
-    if (this.#isRunning || this.#isCheckDue) return;
-    this.#isCheckDue = true;
-    this.#after(0, () => {
-      this.#isCheckDue = false;
-      this.#inBackground(() => {});
-    });
-  }
-
-  /** Runs storage work, even if no server is running. Queues it while the process sleeps. */
-  #inBackground(fn: () => void): void {
-    if (this.asleep) this.#queued.push({ fn: () => this.#run(fn), isFromClient: false });
-    else this.#run(fn);
-  }
-
   hasRemoved(id: MemberId): boolean {
     return this.host?.assembled.members.isRemoved(id) === true;
   }
 
   /** Runs `fn` in the process, or queues it while the process sleeps. */
   enter(fn: (host: SimHost) => void, isFromClient = false): void {
-    const { host } = this;
-    if (host === undefined || this.#isClosing) return;
-    if (!this.asleep) {
-      this.#run(() => fn(host));
-      return;
-    }
-    if (this.#queued.length >= queuedMax) return;
-    this.#queued.push({ fn: () => this.#run(() => fn(host)), isFromClient });
+    this.#loop.enter(fn, isFromClient);
   }
 
   sleep(): void {
-    if (this.host !== undefined && !this.#isClosing) this.asleep = true;
+    this.#loop.sleep();
   }
 
-  /** Wakes the process. Queued input and late timers are handled in a random order. */
   wake(): void {
-    if (!this.asleep) return;
-    this.asleep = false;
-    const queued = this.#queued;
-    this.#queued = [];
-    const { epoch } = this;
-    const { random } = this.#deps;
-    const runDueTick = () => {
-      if (this.#tickDue && this.epoch === epoch) this.#tick();
-      this.#tickDue = false;
-    };
-    if (random.oneIn(2)) runDueTick();
-    const runAll = (some: readonly DeferredAction[]) => {
-      for (const { fn } of some) if (this.epoch === epoch) fn();
-    };
-    // Each connection keeps its own order, but the order between connections is random.
-    const fromClients = queued.filter(({ isFromClient }) => isFromClient);
-    const fromMembers = queued.filter(({ isFromClient }) => !isFromClient);
-    if (random.oneIn(2)) runAll(fromClients.splice(0));
-    runAll(fromMembers);
-    runAll(fromClients);
-    runDueTick();
-    if (this.epoch === epoch) this.enter(() => {});
+    this.#loop.wake();
   }
 
   powerFails(mode: CrashMode): void {
@@ -399,7 +342,7 @@ export class Machine implements NetworkHost {
   }
 
   #shutDown(host: SimHost): void {
-    this.#isClosing = true;
+    this.#loop.isClosing = true;
     host.snapshots.stop();
     const onClosed = host.io.guard(() => {
       this.#pendingAction = () => this.#end('stopped', () => this.world.kill());
@@ -415,10 +358,9 @@ export class Machine implements NetworkHost {
   #end(reason: ExitReason, then: () => void): void {
     const { host } = this;
     if (this.epoch === 0) return;
-    this.epoch = 0;
+    this.#loop.end();
     this.host = undefined;
     this.#io = this.#supervisor = this.#halted = this.#pendingAction = undefined;
-    this.asleep = false;
     then();
     this.#deps.network.disconnect(this.id);
     if (reason === 'removed') this.retired = true;
@@ -455,7 +397,7 @@ export class Machine implements NetworkHost {
       world.hasLostLog = false;
       world.isDamaged = world.files.damagedBlocks.length > 0;
     }
-    this.#scheduleWork(needsTurn);
+    this.#loop.scheduleWork(needsTurn);
   }
 
   #onFailure(error: unknown): void {
@@ -472,54 +414,12 @@ export class Machine implements NetworkHost {
     this.#end('disk failed', () => world.kill());
   }
 
-  #scheduleWork(needsTurn: boolean): void {
-    const { schedule, random } = this.#deps;
-    if (needsTurn && this.host !== undefined && !this.#turnDue) {
-      this.#turnDue = true;
-      const busyMs = this.host.thread.busyMs();
-      const workedMs = this.slowdown * Math.max(0, busyMs - this.#busyMs);
-      this.#busyMs = busyMs;
-      this.#after(this.turnMs + workedMs + random.below(1500) / 1000, () => {
-        this.#turnDue = false;
-        this.#endTurn();
-      });
-    }
-    if (!this.#diskDue && !this.world.disk.idle) {
-      this.#diskDue = true;
-      const stalledMs = Math.max(0, this.diskStallsToMs - schedule.nowMs);
-      this.#after(stalledMs + this.diskMs * (0.3 + random.below(1000) / 700), () => {
-        this.#diskDue = false;
-        this.#inBackground(() => this.world.disk.turn());
-      });
-    }
-  }
-
-  #endTurn(): void {
-    const { host } = this;
-    if (this.asleep) this.enter(() => {});
-    else if (host !== undefined && !this.#isClosing) this.#run(() => this.#wakeAfter(host.endTurn()), false);
-  }
-
-  /** Schedules one turn at the earliest time that any sleeping task has requested. */
-  #wakeAfter(restMs: number): void {
-    const { nowMs } = this.#deps.schedule;
-    const atMs = nowMs + Math.max(0.1, restMs / this.world.clockRate);
-    if (atMs >= this.#wakeAtMs) return;
-    this.#wakeAtMs = atMs;
-    this.#after(atMs - nowMs, () => {
-      if (this.#wakeAtMs !== atMs) return;
-      this.#wakeAtMs = Number.POSITIVE_INFINITY;
-      this.enter(() => {});
-    });
-  }
-
   #tickAfter(ms: number, periodMs: number, supervisor: Supervisor): void {
     this.#deps.schedule.after(ms, () => {
       if (this.#supervisor !== supervisor) return;
       this.#tickAfter(periodMs, periodMs, supervisor);
       this.#noteDisturbance();
-      if (this.asleep) this.#tickDue = true;
-      else this.#tick();
+      this.#loop.tickWhenAwake();
     });
   }
 
@@ -532,13 +432,6 @@ export class Machine implements NetworkHost {
       if (++this.#ticks % (transferTickMs / memberDefaults.heartbeatMs) === 0)
         running.snapshots?.tick(streamTimeoutMsMin);
       this.#supervisor?.tick();
-    });
-  }
-
-  #after(ms: number, fn: () => void): void {
-    const { epoch } = this;
-    this.#deps.schedule.after(ms, () => {
-      if (this.epoch === epoch) fn();
     });
   }
 }

@@ -3,14 +3,14 @@
  * `node tools/docs/tables.js`: updates the generated tables in the references of the API, commands and metrics. Run
  * `npx tsc -b` first.
  *
- * A comment such as `<!-- table: service KV -->` marks each table. Its rows come from the code, except for the column
+ * A comment such as `<!-- table: service quorate.History -->` marks each table. Its rows come from the code, except for the column
  * `description`: that is written in the page itself and kept, because the help texts in the code are mostly etcd's.
  */
 import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { root } from '../run.js';
-import { errorTable, messageTable, pathTable, serviceTable } from './api-tables.js';
+import { errorTable, methodTable, pathTable, serviceTable } from './api-tables.js';
 import { textOf } from './code-blocks.js';
 import { commandTable } from './command-tables.js';
 import { metricTable } from './metric-tables.js';
@@ -25,8 +25,8 @@ export const pagesWithTables = ['v3-api', 'json-api', 'commands', 'metrics'].map
 
 /** @type {Record<string, (args: string[], page: string) => Table>} */
 const kinds = {
+  methods: methodTable,
   service: serviceTable,
-  message: messageTable,
   errors: errorTable,
   paths: pathTable,
   commands: commandTable,

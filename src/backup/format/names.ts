@@ -1,6 +1,6 @@
 /**
  * The names of the files in a location. They say what a file covers, so listing, retention and takeover need no key and
- * read no data. docs/internals/decisions/backups.md describes the format.
+ * read no data. docs/internals/backup-format.md describes the format.
  *
  *     20261226T130012.345Z-cdf818194e3a8c32-9f3a/             a chain: when it began, cluster id, random digits
  *       chain.json

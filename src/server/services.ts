@@ -17,8 +17,8 @@ import type { ReadWaiter } from '../member/ports/member-api.js';
 import { Admission, AdmissionDecisions } from '../member/proposals/admission.js';
 import { Quotas } from '../quotas/quotas.js';
 import type { RulesSource } from '../quotas/rules.js';
-import { CorruptionChecker } from '../repair/hashes/corruption.js';
 import { corruptionChecks } from '../repair/hashes/corruption-checks.js';
+import { EtcdChecks } from '../repair/hashes/etcd-checks.js';
 import { HashCheck } from '../repair/hashes/hash-check.js';
 import type { KvHasher } from '../repair/hashes/kv-hasher.js';
 import { authMethods } from '../rpc/auth.js';
@@ -281,15 +281,12 @@ function quotasOf(
   return quotas;
 }
 
-function corruptionChecker(
-  { member, members, peers, log, store }: AssembledMember,
-  hashing: KvHasher,
-): CorruptionChecker {
+function corruptionChecker({ member, members, peers, log, store }: AssembledMember, hashing: KvHasher): EtcdChecks {
   const { memberId, clusterId, requestTimeoutMs } = member;
   const compactionHashes = () => store.hashes.all;
   const voters = { list: () => members.list().filter(({ isLearner }) => !isLearner) };
   const peerDeps = { memberId, clusterId, members: voters, peers, log, requestTimeoutMs };
-  return new CorruptionChecker({ ...peerDeps, member, hashing, compactionHashes });
+  return new EtcdChecks({ ...peerDeps, member, hashing, compactionHashes });
 }
 
 function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: AssembledMember, taskQueue: TaskQueue) {

@@ -1,10 +1,10 @@
 /** etcd's periodic corruption checks. Runs of the same check never overlap. */
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { CorruptionChecker } from './corruption.js';
+import type { EtcdChecks } from './etcd-checks.js';
 
 export function corruptionChecks(
-  checker: CorruptionChecker,
+  checker: EtcdChecks,
   log: Logger,
   { memberId, corruptCheckMs }: { readonly memberId: MemberId; readonly corruptCheckMs: number },
 ) {

@@ -9,7 +9,7 @@ import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/tasks/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Peers } from '../member/ports/peers.js';
-import { CorruptionChecker } from '../repair/hashes/corruption.js';
+import { EtcdChecks } from '../repair/hashes/etcd-checks.js';
 import { kvHasher } from '../repair/hashes/kv-hasher.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { hashKvHandler } from './hash-kv-peers.js';
@@ -42,12 +42,12 @@ function peersOf(few: MemoryCluster): Pick<Peers, 'request'> {
   };
 }
 
-function checkerOf(few: MemoryCluster, peer: TestMember): CorruptionChecker {
+function checkerOf(few: MemoryCluster, peer: TestMember): EtcdChecks {
   const { member, members, store } = peer.assembled;
   const { memberId, clusterId, requestTimeoutMs } = member;
   const asks = { memberId, clusterId, members, peers: peersOf(few), log: silentLogger, requestTimeoutMs };
   const compactionHashes = () => store.hashes.all;
-  return new CorruptionChecker({ ...asks, member, hashing: hashingOf(peer), compactionHashes });
+  return new EtcdChecks({ ...asks, member, hashing: hashingOf(peer), compactionHashes });
 }
 
 const alarmsOf = ({ assembled }: TestMember) =>

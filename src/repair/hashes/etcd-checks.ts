@@ -26,7 +26,7 @@ import { errors } from '../../wire/errors.js';
 import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
 import type { HashKvResult, KvHasher } from './kv-hasher.js';
 
-export interface CorruptionDeps extends PeerHashDeps {
+export interface EtcdChecksDeps extends PeerHashDeps {
   readonly member: Pick<MemberApi, 'readIndex' | 'propose'>;
   readonly hashing: KvHasher;
   /** Returns the hashes recorded by finished compactions. */
@@ -35,12 +35,12 @@ export interface CorruptionDeps extends PeerHashDeps {
 
 type LocalHash = Extract<HashKvResult, { ok: true }>;
 
-export class CorruptionChecker {
-  readonly #deps: CorruptionDeps;
+export class EtcdChecks {
+  readonly #deps: EtcdChecksDeps;
   /** The newest compaction whose hashes were found equal on all members. */
   #checkedRevision = 0;
 
-  constructor(deps: CorruptionDeps) {
+  constructor(deps: EtcdChecksDeps) {
     this.#deps = deps;
   }
 

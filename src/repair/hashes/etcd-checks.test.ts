@@ -9,8 +9,8 @@ import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { PeerResponse } from '../../member/ports/peers.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import { CorruptionChecker } from './corruption.js';
 import { corruptionChecks } from './corruption-checks.js';
+import { EtcdChecks } from './etcd-checks.js';
 import type { HashKvResult } from './kv-hasher.js';
 
 const ids = [1n, 2n, 3n] as MemberId[];
@@ -32,10 +32,10 @@ class Cluster {
   readonly responses = new Map<string, PeerResponse>();
   readonly alarms: bigint[] = [];
   readonly requests: string[] = [];
-  readonly checker: CorruptionChecker;
+  readonly checker: EtcdChecks;
 
   constructor(size = 3) {
-    this.checker = new CorruptionChecker({
+    this.checker = new EtcdChecks({
       memberId: own,
       clusterId: 0xc1n as ClusterId,
       members: { list: () => ids.slice(0, size).map((id) => ({ ...blank, id, peerUrls: [`http://${id}`] })) },
@@ -195,7 +195,7 @@ test('with two members, the corrupt one cannot be named; with one, there is noth
 
 test('a regular check does not start again before its last run has ended', () => {
   const started: (() => void)[] = [];
-  const checker = { checkCompactions: (done: () => void) => started.push(done) } as unknown as CorruptionChecker;
+  const checker = { checkCompactions: (done: () => void) => started.push(done) } as unknown as EtcdChecks;
   const { compacted } = corruptionChecks(checker, silentLogger, { memberId: 1n as MemberId, corruptCheckMs: 0 });
   compacted();
   compacted();

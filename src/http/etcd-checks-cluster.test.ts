@@ -42,12 +42,9 @@ function peersOf(few: MemoryCluster): Pick<Peers, 'request'> {
   };
 }
 
-function checkerOf(few: MemoryCluster, peer: TestMember): EtcdChecks {
+function checkerOf(few: MemoryCluster, peer: TestMember, log = silentLogger): EtcdChecks {
   const { member, members, store } = peer.assembled;
-  const { memberId, clusterId, requestTimeoutMs } = member;
-  const asks = { memberId, clusterId, members, peers: peersOf(few), log: silentLogger, requestTimeoutMs };
-  const compactionHashes = () => store.hashes.all;
-  return new EtcdChecks({ ...asks, member, hashing: hashingOf(peer), compactionHashes });
+  return new EtcdChecks({ member, members, store, peers: peersOf(few), log, hashing: hashingOf(peer) });
 }
 
 const alarmsOf = ({ assembled }: TestMember) =>
@@ -58,24 +55,22 @@ test('a member whose values differ from the others', () => {
   const leader = few.untilLeader();
   for (let i = 0; i < 20; i++) leader.put(`k${i % 5}`, String(i % 10));
   few.settle();
-  const checker = checkerOf(few, leader);
+  const lines: string[] = [];
+  const record = (message: string) => void lines.push(message);
+  const checker = checkerOf(few, leader, { ...silentLogger, info: record, warn: record });
   const check = () => {
-    let error: string | undefined = 'not done';
-    checker.checkNow((each) => {
-      error = each;
-    });
-    few.until(() => error !== 'not done', 'the comparison');
+    checker.checkNewest();
+    few.until(() => lines.splice(0).includes('finished peer corruption check'), 'the comparison');
     few.settle();
-    return error;
   };
-  equal(check(), undefined);
+  check();
   deepEqual(few.members.flatMap(alarmsOf), []);
 
   const odd = few.member(leader.id === 2n ? 3 : 2);
   const { revision } = odd.localMember;
   const bytes = odd.assembled.store.values.get(revision, 0);
   bytes?.set([bytes[bytes.length - 1] === 48 ? 49 : 48], bytes.length - 1);
-  equal(check(), undefined);
+  check();
   deepEqual(
     few.members.map(alarmsOf),
     few.members.map(() => [Number(odd.id)]),

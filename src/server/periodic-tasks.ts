@@ -133,11 +133,11 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { needs: 'leader', run: (nowMs) => background.autoCompaction?.tick(nowMs) },
     // etcd's two checks for corruption, which are off by default. The leader compares the hashes of all members,
     // every --corrupt-check-time and every --compact-hash-check-time.
-    { everyMs: options.corruptCheckMs, needs: 'leadership', run: () => services.corruptionChecks.current() },
+    { everyMs: options.corruptCheckMs, needs: 'leadership', run: () => services.etcdChecks.checkNewest() },
     {
       everyMs: options.compactHashCheckMs,
       needs: 'leadership',
-      run: () => services.corruptionChecks.compacted(),
+      run: () => services.etcdChecks.checkCompactions(),
     },
 
     // Expires simple tokens that were unused for --auth-token-ttl (5 min).

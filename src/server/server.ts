@@ -195,7 +195,7 @@ export class Server {
 
   /** Compares this member's hash with its peers' before it serves. `done` gets a reason if it must not serve. */
   initialCorruptCheck(done: (reason: string | undefined) => void): void {
-    this.#runUnlessHalted(done, () => this.services.corruption.checkAtStart(done));
+    this.#runUnlessHalted(done, () => this.services.etcdChecks.checkAtStart(done));
   }
 
   /** The first step of a shutdown: stops HTTP streams and lease expiry. Calls `onNoLeader` once no leader is known. */

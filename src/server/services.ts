@@ -17,7 +17,6 @@ import type { ReadWaiter } from '../member/ports/member-api.js';
 import { Admission, AdmissionDecisions } from '../member/proposals/admission.js';
 import { Quotas } from '../quotas/quotas.js';
 import type { RulesSource } from '../quotas/rules.js';
-import { corruptionChecks } from '../repair/hashes/corruption-checks.js';
 import { EtcdChecks } from '../repair/hashes/etcd-checks.js';
 import { HashCheck } from '../repair/hashes/hash-check.js';
 import type { KvHasher } from '../repair/hashes/kv-hasher.js';
@@ -192,10 +191,10 @@ export function memberServices(
     ...electionMethods(lockDeps),
     ...health.methods(),
   ]);
-  const corruption = corruptionChecker(assembled, maintenance);
   const { mode, restorer, boundary, peers, repair, revisionAt, wallMs } = assembled;
+  const hashDeps = { member, members, peers, store, log, hashing: maintenance };
   const hashCheck = new HashCheck(
-    { member, members, peers, store, alarms, mode, log, repair, revisionAt, wallMs, hashing: maintenance },
+    { ...hashDeps, alarms, mode, repair, revisionAt, wallMs },
     assembled.options.hashCheckMs,
   );
   const leaderMonitor = new LeaderMonitor(member);
@@ -231,8 +230,7 @@ export function memberServices(
     hashing,
     peerLessor,
     leaders: leaderMonitor,
-    corruption,
-    corruptionChecks: corruptionChecks(corruption, log, assembled.options),
+    etcdChecks: new EtcdChecks(hashDeps, assembled.options.corruptCheckMs),
     hashCheck,
     dater,
     historyLookup,
@@ -279,14 +277,6 @@ function quotasOf(
   });
   restorer.addListener({ restoreStarted: () => quotas.clearCounts(), restoreEnded: () => quotas.recount() });
   return quotas;
-}
-
-function corruptionChecker({ member, members, peers, log, store }: AssembledMember, hashing: KvHasher): EtcdChecks {
-  const { memberId, clusterId, requestTimeoutMs } = member;
-  const compactionHashes = () => store.hashes.all;
-  const voters = { list: () => members.list().filter(({ isLearner }) => !isLearner) };
-  const peerDeps = { memberId, clusterId, members: voters, peers, log, requestTimeoutMs };
-  return new EtcdChecks({ ...peerDeps, member, hashing, compactionHashes });
 }
 
 function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: AssembledMember, taskQueue: TaskQueue) {

@@ -4,12 +4,11 @@ import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
-import { silentLogger } from '../../base/logger.js';
+import { type Fields, silentLogger } from '../../base/logger.js';
 import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { PeerResponse } from '../../member/ports/peers.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import { corruptionChecks } from './corruption-checks.js';
 import { EtcdChecks } from './etcd-checks.js';
 import type { HashKvResult } from './kv-hasher.js';
 
@@ -32,30 +31,51 @@ class Cluster {
   readonly responses = new Map<string, PeerResponse>();
   readonly alarms: bigint[] = [];
   readonly requests: string[] = [];
+  readonly lines: { level: string; message: string; fields: Fields }[] = [];
+  /** While this is set, it collects the responses instead of delivering them. */
+  delayed: (() => void)[] | undefined;
   readonly checker: EtcdChecks;
 
-  constructor(size = 3) {
+  constructor(size = 3, learner?: bigint) {
+    const record =
+      (level: string) =>
+      (message: string, fields: Fields = {}) =>
+        void this.lines.push({ level, message, fields });
     this.checker = new EtcdChecks({
-      memberId: own,
-      clusterId: 0xc1n as ClusterId,
-      members: { list: () => ids.slice(0, size).map((id) => ({ ...blank, id, peerUrls: [`http://${id}`] })) },
+      members: {
+        list: () =>
+          ids.slice(0, size).map((id) => ({ ...blank, id, isLearner: id === learner, peerUrls: [`http://${id}`] })),
+      },
       peers: {
         request: (id, { method, path, headers, body }, onResponse) => {
           equal(`${method} ${path} ${headers['X-Etcd-Cluster-ID']}`, 'GET /members/hashkv c1');
           const question = `${id}@${decodeHashKvRequest(body)}`;
           this.requests.push(question);
-          onResponse(this.responses.get(question));
+          const respond = () => onResponse(this.responses.get(question));
+          if (this.delayed === undefined) respond();
+          else this.delayed.push(respond);
         },
       },
-      log: silentLogger,
-      requestTimeoutMs: 7000,
+      log: { ...silentLogger, info: record('info'), warn: record('warn'), error: record('error') },
       hashing: { hashKv: (_revision, done) => done(this.#next()) },
-      compactionHashes: () => this.hashes,
+      store: { hashes: this },
       member: {
+        memberId: own,
+        clusterId: 0xc1n as ClusterId,
+        requestTimeoutMs: 7000,
         readIndex: (waiter) => waiter.confirmed(),
         propose: (_field, bytes) => this.alarms.push(fromBinary(AlarmRequestSchema, bytes).memberID),
       },
     });
+  }
+
+  get all(): readonly KvHash[] {
+    return this.hashes;
+  }
+
+  /** Takes the lines logged so far, without their fields. */
+  takeLines(): string[] {
+    return this.lines.splice(0).map(({ level, message }) => `${level}: ${message}`);
   }
 
   #next(): HashKvResult {
@@ -71,25 +91,23 @@ class Cluster {
     return found;
   }
 
-  now(): string | undefined {
-    let found: string | undefined = 'not done';
-    this.checker.checkNow((error) => {
-      found = error;
-    });
-    return found;
+  /** Returns the error that the check has logged, if any. */
+  now(): unknown {
+    this.checker.checkNewest();
+    const last = this.lines.at(-1);
+    if (last?.message === 'failed to check hash KV') return last.fields.error;
+    equal(last?.message, 'finished peer corruption check');
+    return undefined;
   }
 
   compactions(): readonly bigint[] {
-    let done = false;
-    this.checker.checkCompactions(() => {
-      done = true;
-    });
-    equal(done, true);
+    this.checker.checkCompactions();
+    equal(this.lines.at(-1)?.message, 'finished compaction hash check');
     return this.alarms.splice(0);
   }
 }
 
-const blank = { isLearner: false, name: '', clientUrls: [] };
+const blank = { name: '', clientUrls: [] };
 
 test('before a member serves, only a different hash of the same history counts against it', () => {
   const cluster = new Cluster();
@@ -194,13 +212,57 @@ test('with two members, the corrupt one cannot be named; with one, there is noth
 });
 
 test('a regular check does not start again before its last run has ended', () => {
-  const started: (() => void)[] = [];
-  const checker = { checkCompactions: (done: () => void) => started.push(done) } as unknown as EtcdChecks;
-  const { compacted } = corruptionChecks(checker, silentLogger, { memberId: 1n as MemberId, corruptCheckMs: 0 });
-  compacted();
-  compacted();
-  equal(started.length, 1);
-  started[0]?.();
-  compacted();
-  equal(started.length, 2);
+  for (const check of ['checkNewest', 'checkCompactions'] as const) {
+    const cluster = new Cluster(2);
+    cluster.hashes = [{ revision: 10, hash: 1, compactRevision: -1 }];
+    cluster.local.push(hashed(10, 1), hashed(10, 1), hashed(10, 1));
+    cluster.delayed = [];
+    cluster.checker[check]();
+    cluster.checker[check]();
+    equal(cluster.requests.length, 1);
+    cluster.delayed[0]?.();
+    cluster.checker[check]();
+    equal(cluster.requests.length, 2);
+  }
+});
+
+test("the checks log etcd's lines", () => {
+  const cluster = new Cluster();
+  cluster.responses.set('2@10', says(hashed(10, 8, 3)));
+  cluster.responses.set('3@10', says(hashed(10, 9, 5, 11)));
+  cluster.local.push(hashed(10, 7, 3));
+  cluster.atStart();
+  deepEqual(cluster.takeLines(), [
+    'info: starting initial corruption check',
+    'warn: found different hash values from remote peer',
+    'warn: found different compact revision values from remote peer',
+  ]);
+  cluster.local.push(hashed(10, 7, 3), hashed(10, 6, 3));
+  cluster.now();
+  deepEqual(cluster.takeLines(), [
+    'warn: found hash mismatch',
+    'warn: same compact revision then hashes must match',
+    "warn: revision from follower must be less than or equal to leader's",
+    "warn: compact revision from follower must be less than or equal to leader's",
+    'info: finished peer corruption check',
+  ]);
+  cluster.hashes = [{ revision: 10, hash: 7, compactRevision: 3 }];
+  cluster.compactions();
+  deepEqual(cluster.takeLines(), [
+    'info: starting compact hash check',
+    "warn: Skipped peer's hash",
+    'error: Detected compaction hash mismatch but cannot identify the corrupted members, so intentionally set the memberID as 0',
+    'error: Detected compaction hash mismatch',
+    'error: Detected compaction hash mismatch',
+    'info: finished compaction hash check',
+  ]);
+});
+
+test('a learner is not asked', () => {
+  const cluster = new Cluster(3, 3n);
+  cluster.local.push(hashed(10, 7), hashed(10, 7));
+  cluster.responses.set('2@10', says(hashed(10, 7)));
+  cluster.responses.set('3@10', says(hashed(10, 8)));
+  equal(cluster.now(), undefined);
+  deepEqual([cluster.requests, cluster.alarms], [['2@10'], []]);
 });

@@ -27,7 +27,14 @@ import type { Mode } from '../../member/ports/mode.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
 import type { Repair } from '../repair.js';
-import { compareHash, type HashQuery, type HashRound, type HashRoundDeps, probeAhead } from './hash-round.js';
+import type { KvHasher } from './kv-hasher.js';
+import {
+  type ClusterHashes,
+  collectHashes,
+  type HashQuery,
+  probeAhead,
+  type RevisionCountDeps,
+} from './revision-counts.js';
 
 /** The peer route that requests a self-check. Status 200: the member will check, and repair itself if it differs. */
 export const checkHashPath = '/quorate/check-hash';
@@ -51,14 +58,15 @@ const selfRepairLimit = { times: 3, ms: 60_000 };
 /** While the dashboard is open, `result` is refreshed this often. */
 const refreshMs = 60_000;
 
-export interface HashCheckDeps extends HashRoundDeps {
-  readonly member: HashRoundDeps['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
+export interface HashCheckDeps extends RevisionCountDeps {
+  readonly member: RevisionCountDeps['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
   readonly store: Pick<Store, 'revision' | 'compactedRevision' | 'resets'> & {
     readonly hashes: { readonly all: readonly KvHash[] };
     readonly values: { sizeInUseBytes(): number };
     readonly index: { readonly liveKeys: number };
     readonly counters: { hashMismatches: number; lastHashMatchSeconds: number };
   };
+  readonly hashing: KvHasher;
   readonly alarms: Pick<AlarmStore, 'list'>;
   readonly mode: Pick<Mode, 'current'>;
   readonly log: Logger;
@@ -129,9 +137,9 @@ export class HashCheck {
     return values.sizeInUseBytes() + index.liveKeys * keyCostBytes;
   }
 
-  #compare(query: HashQuery, done: (round: HashRound) => void): void {
+  #compare(query: HashQuery, done: (round: ClusterHashes) => void): void {
     const { member, repair } = this.#deps;
-    compareHash(this.#deps, query, (round) => {
+    collectHashes(this.#deps, query, (round) => {
       const entries = round.hashes.flatMap(({ id, hash }) =>
         hash === undefined ? [] : [[idToHex(id), hash] as const],
       );
@@ -199,7 +207,7 @@ export class HashCheck {
     // etcd logs each such request, so send only one after new entries, once the revision has stopped changing.
     const isUnchanged = revision === this.#surveyedRevision;
     this.#surveyedRevision = revision;
-    const etcd = this.#voters.flatMap(({ id }) => (survey.get(id)?.state.kind === 'etcd' ? id : []));
+    const etcd = this.#voters.filter(({ id }) => survey.get(id)?.state.kind === 'etcd');
     if (!isUnchanged || applied === this.#probedIndex || !this.#mayExpedite) return done(false);
     this.#probedIndex = applied;
     probeAhead(this.#deps, etcd, done);
@@ -293,7 +301,7 @@ export class HashCheck {
     });
   }
 
-  #onCompared(round: HashRound, fingerprint: string): void {
+  #onCompared(round: ClusterHashes, fingerprint: string): void {
     const result = compareHashes(round.hashes);
     if (result.kind === 'unknown') return;
     if (result.kind === 'majority') {
@@ -316,7 +324,7 @@ export class HashCheck {
     this.#deps.store.counters.lastHashMatchSeconds = Math.floor(this.#deps.wallMs() / 1000);
   }
 
-  #onMismatch(result: Exclude<HashComparison, { kind: 'unknown' }>, { revision, hashes }: HashRound): void {
+  #onMismatch(result: Exclude<HashComparison, { kind: 'unknown' }>, { revision, hashes }: ClusterHashes): void {
     const { member, store, log, repair } = this.#deps;
     // Force a full comparison in the next interval, regardless of the budget.
     this.#lastFullMatchMs = this.#lastFullStartMs = Number.NEGATIVE_INFINITY;

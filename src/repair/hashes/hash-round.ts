@@ -1,165 +1,74 @@
 /**
- * One comparison of this member's history with that of other members, through etcd's own `/members/hashkv`.
+ * One round of comparing this member's hash with those of its peers, through etcd's own `/members/hashkv`. This is the
+ * only place where a running member decides whether a peer's hash agrees with its own.
  *
- * Two hashes can be compared only if they cover the same revisions: since the same compaction, up to the same revision,
- * and with at least one key alive (see `KvHash`).
+ *     hash-check.ts   the check that is on by default  ->  revision-counts.ts  -+
+ *                                                                              +->  runRound
+ *     etcd-checks.ts  the checks that etcd's flags enable  --------------------+
  *
- * Members also differ if the same entries gave them different numbers of revisions, even if the common revisions are
- * equal. Read indexes distinguish that from lag: the peers confirm one before they hash, and this member afterwards.
+ * The callers decide when a round runs, whom it asks, and what follows from a difference.
  */
-import { type MemberId, noMember } from '../../base/ids.js';
-import { silentLogger } from '../../base/logger.js';
+import { type Logger, silentLogger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
-import type { MembershipStore } from '../../cluster/store.js';
-import type { MemberHash } from '../../diagnosis/hash-comparison.js';
-import { fetchPeerHashes, type PeerHashDeps, type PeerHashResult } from '../../member/peers/peer-hashes.js';
-import { backgroundContext, type MemberApi } from '../../member/ports/member-api.js';
-import { fanOut, getRequest, type Peers } from '../../member/ports/peers.js';
+import { fetchPeerHashes, type PeerHashResult } from '../../member/peers/peer-hashes.js';
+import type { MemberApi } from '../../member/ports/member-api.js';
+import type { Peers } from '../../member/ports/peers.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
-import type { KvHasher } from './kv-hasher.js';
 
 /** Hashing 8 GiB on a slow disk takes minutes. */
 const hashTimeoutMs = 5 * 60_000;
 
-export interface HashRoundDeps {
-  readonly member: Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'> & {
-    readonly applied: number;
-  };
-  readonly members: Pick<MembershipStore, 'list'>;
-  readonly peers: Pick<Peers, 'request' | 'activeSinceMs'>;
-  readonly hashing: KvHasher;
+export interface RoundDeps {
+  readonly member: Pick<MemberApi, 'memberId' | 'clusterId'>;
+  readonly peers: Pick<Peers, 'request'>;
 }
 
-export interface HashRound {
+export interface HashRequest {
+  /** The members to ask. This member is skipped if it is among them. */
+  readonly targets: readonly Member[];
+  /** The revision to hash. With 0, each member hashes its own newest revision. */
   readonly revision: number;
-  /** One for each member. */
-  readonly hashes: readonly MemberHash[];
+  readonly timeoutMs?: number;
+  /** Receives a warning for each request that fails. By default there is none, because a lagging peer fails often. */
+  readonly log?: Logger;
 }
 
-/** Placeholder hashes, which no CRC can equal, for a member with fewer or more revisions than this one. */
-const [behindHash, aheadHash] = [-1, -2];
-/** Makes a peer catch up. It is the only request on etcd's peer port that waits for a read index. */
-const catchUpRequest = getRequest('/downgrade/enabled', 10_000);
+/** A peer's response. `comparable` is its hash if that covers the same history as this member's. */
+export type ComparedPeer = PeerHashResult & { readonly comparable: number | undefined; readonly differs: boolean };
 
-type Hashes = ReadonlyMap<MemberId, number | undefined>;
-
-export interface HashQuery {
-  /** A hash that this member has. */
-  readonly own: KvHash;
-  /** The revision to ask for; 0 is each member's newest one. */
-  readonly target: number;
-  /** By default, only voters are asked. */
-  readonly withLearners?: boolean;
-}
-
-export function compareHash(deps: HashRoundDeps, query: HashQuery, done: (round: HashRound) => void): void {
-  const { own, target, withLearners = false } = query;
-  const { member, members, peers } = deps;
-  const { memberId } = member;
-  const others = members
-    .list()
-    .filter(({ id, isLearner }) => id !== memberId && (withLearners || !isLearner))
-    .filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-  const fetchDeps = fetchDepsOf(deps, others);
-  const finish = (found: Hashes) => {
-    const hashOf = (id: MemberId) => (id === memberId ? own.hash : found.get(id));
-    done({
-      revision: own.revision,
-      hashes: members.list().map(({ id, isLearner }) => ({ id, isLearner, hash: hashOf(id) })),
-    });
+export function runRound(
+  deps: RoundDeps,
+  own: KvHash,
+  request: HashRequest,
+  done: (peers: readonly ComparedPeer[]) => void,
+): void {
+  const compare = (result: PeerHashResult): ComparedPeer => {
+    const comparable = result.kind === 'hash' && areComparable(own, result.hash) ? result.hash.hash : undefined;
+    return { ...result, comparable, differs: comparable !== undefined && comparable !== own.hash };
   };
-  const { revision } = member;
-  fanOut<MemberId, boolean>(
-    others.map(({ id }) => id),
-    (id, onResult) => peers.request(id, catchUpRequest, (response) => onResult(response?.status === 200)),
-    (caughtUp) =>
-      fetchPeerHashes(fetchDeps, target, (results) =>
-        findAhead(member, results, (ahead) =>
-          compareOutliers({ ...fetchDeps, member }, hashesOf(own, results, { revision, caughtUp, ahead }), finish),
-        ),
-      ),
-  );
+  requestHashes(deps, request, (results) => done(results.map(compare)));
 }
 
 /**
- * Compares the members that are behind or ahead with each other, by the hash of their newest revision. If an entry is
- * applied meanwhile, different hashes prove nothing, and count as missing.
+ * Whether two members with the same data must have equal hashes.
+ *
+ * A hash covers the history from the last compaction up to a revision. Members apply a compaction at different times,
+ * so for a moment one of them hashes revisions that the other has dropped.
+ *
+ * If no key is alive, the hash also covers whatever a compaction has yet to drop. It then differs between a member that
+ * has finished the compaction and one that is still at it. etcd raises a false alarm in that case.
  */
-function compareOutliers(
-  deps: PeerHashDeps & Pick<HashRoundDeps, 'member'>,
-  hashes: Hashes,
-  done: (hashes: Hashes) => void,
+export function areComparable(own: KvHash, other: KvHash): boolean {
+  const coversSameHistory = own.revision === other.revision && own.compactRevision === other.compactRevision;
+  return coversSameHistory && own.hasNoKeys !== true;
+}
+
+/** Fetches the peers' hashes without comparing them. Calls `done` when each peer has responded or timed out. */
+export function requestHashes(
+  { member: { memberId, clusterId }, peers }: RoundDeps,
+  { targets, revision, timeoutMs = hashTimeoutMs, log = silentLogger }: HashRequest,
+  done: (results: readonly PeerHashResult[]) => void,
 ): void {
-  const { member } = deps;
-  const outliers = deps.members.list().filter(({ id }) => (hashes.get(id) ?? 0) < 0);
-  if (outliers.length < 2) return done(hashes);
-  const { applied } = member;
-  fetchPeerHashes({ ...deps, members: { list: () => outliers } }, 0, (results) => {
-    const newest = new Map(
-      results.map((each) => [each.id, each.kind === 'hash' ? aheadHash - 1 - each.hash.hash : undefined]),
-    );
-    const finish = (isUnchanged: boolean) => {
-      const isValid = isUnchanged || new Set(newest.values()).size === 1;
-      done(new Map([...hashes, ...outliers.map(({ id }) => [id, isValid ? newest.get(id) : undefined] as const)]));
-    };
-    member.readIndex({
-      context: backgroundContext,
-      confirmed: () => finish(member.applied === applied),
-      failed: () => finish(false),
-    });
-  });
-}
-
-/** Checks whether a voter got a higher revision from the same entries. Costs no hashing in an idle cluster. */
-export function probeAhead(deps: HashRoundDeps, ids: readonly MemberId[], done: (isAhead: boolean) => void): void {
-  const { member, members } = deps;
-  const targets = members.list().filter(({ id }) => ids.includes(id));
-  fetchPeerHashes(fetchDepsOf(deps, targets), member.revision + 1, (results) =>
-    findAhead(member, results, (ahead) => done(ahead.length > 0)),
-  );
-}
-
-/** Builds the deps for `fetchPeerHashes`, with a silent logger because failed requests are common here. */
-function fetchDepsOf({ member, peers }: HashRoundDeps, targets: readonly Member[]): PeerHashDeps {
-  const { memberId, clusterId } = member;
   const members = { list: () => targets };
-  return { memberId, clusterId, members, peers, log: silentLogger, requestTimeoutMs: hashTimeoutMs };
-}
-
-/** Finds the peers whose revision is still higher after this member has caught up through a read index. */
-function findAhead(
-  member: HashRoundDeps['member'],
-  results: readonly PeerHashResult[],
-  done: (ahead: readonly MemberId[]) => void,
-): void {
-  const ahead = () =>
-    results.filter((result) => result.kind === 'hash' && result.hash.current > member.revision).map(({ id }) => id);
-  if (ahead().length === 0 || member.leader === noMember) done([]);
-  else member.readIndex({ context: backgroundContext, confirmed: () => done(ahead()), failed: () => done([]) });
-}
-
-interface RevisionLag {
-  /** This member's revision before the others caught up. */
-  readonly revision: number;
-  readonly caughtUp: ReadonlyMap<MemberId, boolean>;
-  readonly ahead: readonly MemberId[];
-}
-
-function hashesOf(own: KvHash, results: readonly PeerHashResult[], { revision, caughtUp, ahead }: RevisionLag): Hashes {
-  const hashOf = (result: PeerHashResult) => {
-    const hash = comparableHash(own, result);
-    if (hash !== undefined && hash !== own.hash) return hash;
-    const isBehind = result.kind === 'hash' ? result.hash.current < revision : result.kind === 'futureRevision';
-    if (isBehind && caughtUp.get(result.id) === true) return behindHash;
-    if (ahead.includes(result.id)) return aheadHash;
-    // A lagging member may be about to create the extra revisions too.
-    return ahead.length > 0 && caughtUp.get(result.id) !== true ? undefined : hash;
-  };
-  return new Map(results.map((result) => [result.id, hashOf(result)]));
-}
-
-function comparableHash(own: KvHash, result: PeerHashResult): number | undefined {
-  if (result.kind !== 'hash') return undefined;
-  const { hash, compactRevision, revision } = result.hash;
-  return revision === own.revision && compactRevision === own.compactRevision ? hash : undefined;
+  fetchPeerHashes({ memberId, clusterId, members, peers, log, requestTimeoutMs: timeoutMs }, revision, done);
 }

@@ -5,8 +5,9 @@
 import { type ClusterId, idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { hashKvErrors } from '../member/peers/peer-hashes.js';
-import { checkHashPath, type HashCheck } from '../repair/hashes/hash-check.js';
+import type { HashCheck } from '../repair/hashes/hash-check.js';
 import type { KvHasher } from '../repair/hashes/kv-hasher.js';
+import { checkHashPath } from '../repair/hashes/mismatch-handler.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../wire/messages/hash-kv-json.js';
 import { errorResponse, type Handler, okEmpty } from './message.js';
 import { onlyGet } from './router.js';

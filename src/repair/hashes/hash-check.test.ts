@@ -12,7 +12,8 @@ import type { PeerState } from '../../member/peers/survey.js';
 import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../../wire/messages/hash-kv-json.js';
-import { checkHashPath, HashCheck, type HashCheckDeps } from './hash-check.js';
+import { HashCheck, type HashCheckDeps } from './hash-check.js';
+import { checkHashPath } from './mismatch-handler.js';
 
 const minute = 60_000;
 

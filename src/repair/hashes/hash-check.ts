@@ -2,32 +2,31 @@
  * Compares this member's data with the voters'. Every member does so by default, because the leader may be a Go etcd,
  * or the member that differs. Nobody waits for a learner's hash, and a learner acts only on its own mismatch.
  *
- *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
- *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
- *     no majority, or only one with copies     once all voters have responded, CORRUPT names member 0, as in etcd
+ * A full comparison makes all members hash their data, so it runs less often as the data grows. In the intervals
+ * between, two checks that cost nothing can bring it forward:
  *
- * Compaction hashes are always compared, because they cost nothing. But some etcd versions store a wrong hash after an
- * interrupted compaction, so a mismatch only triggers a full comparison, in which all members rehash. Full comparisons
- * also run periodically, less often as the data grows. In every interval, members also compare their revisions at one
- * applied index, which is free too. A mismatch there triggers the next full comparison early.
+ *     revisions     members with the same applied index must have the same revision
+ *     compactions   each compaction leaves a hash, which members remember
  *
- * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
+ * Neither counts as a mismatch by itself. For example, some etcd versions store a wrong hash after an interrupted
+ * compaction, although their data is right.
+ *
+ * Rule: nothing is done about a difference until full comparisons have found it twice in a row. `mismatch-handler.ts`
+ * then decides what follows.
  */
 
 import type { AlarmStore } from '../../apply/alarm-store.js';
-import { noBytes } from '../../base/bytes.js';
-import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { compareHashes, type HashComparison } from '../../diagnosis/hash-comparison.js';
-import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { Survey } from '../../member/peers/survey.js';
-import { raiseCorrupt } from '../../member/ports/internal-requests.js';
 import type { MemberApi } from '../../member/ports/member-api.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
 import type { Repair } from '../repair.js';
 import type { KvHasher } from './kv-hasher.js';
+import { type Mismatch, MismatchHandler } from './mismatch-handler.js';
 import {
   type ClusterHashes,
   collectHashes,
@@ -35,9 +34,6 @@ import {
   probeAhead,
   type RevisionCountDeps,
 } from './revision-counts.js';
-
-/** The peer route that requests a self-check. Status 200: the member will check, and repair itself if it differs. */
-export const checkHashPath = '/quorate/check-hash';
 
 /** Each member's hashing budget per interval, including its peers' requests: about 130 ms of work. */
 const bytesPerInterval = 64 << 20;
@@ -52,9 +48,6 @@ const settleMsMax = 1000;
 const mismatchesRequired = 2;
 /** Peers' requests for a self-check may start at most this many comparisons per interval. */
 const requestsPerInterval = 4;
-const requestTimeoutMs = 10_000;
-/** After this many requests and this much time, a member that still differs is assumed not to repair itself. */
-const selfRepairLimit = { times: 3, ms: 60_000 };
 /** While the dashboard is open, `result` is refreshed this often. */
 const refreshMs = 60_000;
 
@@ -82,14 +75,16 @@ export class HashCheck {
   /** The last comparison, for the dashboard: the hash of each member that gave one, by its id in hex. */
   result: { readonly revision: number; readonly hashes: Readonly<Record<string, number>> } | undefined;
   #refreshAtMs = 0;
-  readonly #checkRequests = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
+  readonly #handler: MismatchHandler;
   readonly #deps: HashCheckDeps;
   readonly #intervalMs: number;
   readonly #settleMs: number;
   /** The scheduled step. Undefined while a request is in flight. */
   #nextStep: (() => void) | undefined = () => this.#start();
   #nextStepMs: number;
+  /** True between two checks, when a peer's request may bring the next one forward. */
   #isIdle = true;
+  /** The revision of the newest compaction whose hash was compared. */
   #comparedCompaction = 0;
   /** When a full comparison last matched, and the `#fingerprint` that it covered. */
   #lastFullMatchMs = Number.NEGATIVE_INFINITY;
@@ -97,9 +92,11 @@ export class HashCheck {
   /** When the last full comparison started, even if it was inconclusive. */
   #lastFullStartMs = Number.NEGATIVE_INFINITY;
   #needsFullCheck = false;
+  /** When a peer's request last started a comparison. */
   #lastRequestMs = Number.NEGATIVE_INFINITY;
   /** When a voter's revision last triggered an early full comparison. */
   #expeditedMs = Number.NEGATIVE_INFINITY;
+  /** This member's revision at the previous check, and its applied index when it last probed the etcd voters. */
   #surveyedRevision = 0;
   #probedIndex = 0;
   /** The mismatch that the latest comparisons found, and how many in a row found it. */
@@ -109,6 +106,7 @@ export class HashCheck {
   /** With an interval of 0, nothing is ever compared. */
   constructor(deps: HashCheckDeps, intervalMs: number) {
     this.#deps = deps;
+    this.#handler = new MismatchHandler(deps);
     this.#intervalMs = intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY;
     this.#settleMs = Math.min(intervalMs, settleMsMax);
     this.#nextStepMs = deps.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
@@ -145,7 +143,9 @@ export class HashCheck {
       );
       this.result = { revision: round.revision, hashes: Object.fromEntries(entries) };
       if (!repair.isCopy && mismatchOf(compareHashes(round.hashes)) === '') return done(round);
-      // Find out whose data is only a copy of another member's. The hash of an unresponsive member does not count.
+      // A member that was rebuilt from a corrupt peer has that peer's hash, and the two would outvote the one member
+      // with the right data. So find out whose data is only a copy. A member that does not respond may be one too, so
+      // its hash does not count.
       repair.survey((survey) => {
         const hashes = round.hashes.map((each) => {
           if (each.id === member.memberId) return { ...each, isCopy: repair.isCopy };
@@ -159,6 +159,7 @@ export class HashCheck {
 
   tick(nowMs: number): void {
     const { repair } = this.#deps;
+    // A member that restarts after a mismatch waits for a match. With the check turned off, it would wait forever.
     if (repair.hadHashMismatch && !this.#isUrgent) repair.onHashMatch(false);
     const next = this.#nextStep;
     if (nowMs < this.#nextStepMs || next === undefined) return;
@@ -204,15 +205,17 @@ export class HashCheck {
   /** Detects an etcd voter that is ahead by requesting the next revision's hash. etcd reports no applied index. */
   #probeEtcd(survey: Survey, done: (isAhead: boolean) => void): void {
     const { revision, applied } = this.#deps.member;
-    // etcd logs each such request, so send only one after new entries, once the revision has stopped changing.
-    const isUnchanged = revision === this.#surveyedRevision;
+    // etcd logs each such request. So send one only in the case that it can reveal: this member has applied new
+    // entries, but its revision has stood still. etcd may have made revisions of those entries.
+    const mayHaveSkippedWrites = revision === this.#surveyedRevision && applied !== this.#probedIndex;
     this.#surveyedRevision = revision;
     const etcd = this.#voters.filter(({ id }) => survey.get(id)?.state.kind === 'etcd');
-    if (!isUnchanged || applied === this.#probedIndex || !this.#mayExpedite) return done(false);
+    if (!mayHaveSkippedWrites || !this.#mayExpedite) return done(false);
     this.#probedIndex = applied;
     probeAhead(this.#deps, etcd, done);
   }
 
+  /** Whether a voter reports another revision than this member had at the same applied index. */
   #differsFrom(survey: Survey): boolean {
     return this.#voters.some(({ id }) => {
       const state = survey.get(id)?.state;
@@ -221,6 +224,7 @@ export class HashCheck {
     });
   }
 
+  /** A suspicion that full comparisons cannot confirm would recur in every interval, and exceed the hashing budget. */
   get #mayExpedite(): boolean {
     return this.#deps.member.nowMs() - this.#expeditedMs >= this.#fullIntervalMs();
   }
@@ -288,12 +292,18 @@ export class HashCheck {
     // For the revision of a compaction, members return its cached hash. Revision 0 makes them rehash.
     const target = store.revision > store.compactedRevision ? store.revision : 0;
     hashing.hashKv(target, (own) => {
-      if (own.ok && own.hasNoKeys === true) this.#deps.repair.onHashMatch(false);
-      if (!own.ok || own.hasNoKeys === true) return this.#scheduleNext();
+      if (!own.ok) return this.#scheduleNext();
+      if (own.hasNoKeys === true) {
+        // Such a hash cannot be compared, so a member that waits for a match after its restart would never serve.
+        this.#deps.repair.onHashMatch(false);
+        return this.#scheduleNext();
+      }
+      // Give the peers time to apply the revision, or they would respond that it is a future one.
       this.#schedule(this.#settleMs, () =>
         this.#compare({ own, target }, (round) => {
-          // A snapshot has replaced the data since it was hashed, or is replacing it.
-          if (store.resets !== resets || this.#deps.mode.current === 'restoring') this.#mismatch = '';
+          // If a snapshot has replaced the data since it was hashed, a mismatch would start a repair of good data.
+          const isReplaced = store.resets !== resets || this.#deps.mode.current === 'restoring';
+          if (isReplaced) this.#mismatch = '';
           else this.#onCompared(round, fingerprint);
           this.#scheduleNext();
         }),
@@ -306,7 +316,7 @@ export class HashCheck {
     if (result.kind === 'unknown') return;
     if (result.kind === 'majority') {
       const { member, repair } = this.#deps;
-      for (const id of this.#checkRequests.keys()) if (!result.differing.includes(id)) this.#checkRequests.delete(id);
+      this.#handler.forgetAllBut(result.differing);
       if (!result.differing.includes(member.memberId)) repair.onHashMatch(result.isConfirmed);
     }
     const mismatch = mismatchOf(result);
@@ -324,53 +334,12 @@ export class HashCheck {
     this.#deps.store.counters.lastHashMatchSeconds = Math.floor(this.#deps.wallMs() / 1000);
   }
 
-  #onMismatch(result: Exclude<HashComparison, { kind: 'unknown' }>, { revision, hashes }: ClusterHashes): void {
-    const { member, store, log, repair } = this.#deps;
+  #onMismatch(result: Mismatch, found: ClusterHashes): void {
     // Force a full comparison in the next interval, regardless of the budget.
     this.#lastFullMatchMs = this.#lastFullStartMs = Number.NEGATIVE_INFINITY;
     this.#mismatch = '';
-    store.counters.hashMismatches++;
-    // Only a voter may raise the alarm. It blocks all writes, and the cluster does not depend on a learner.
-    const mayAlarm = this.#voters.some(({ id }) => id === member.memberId);
-    const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
-    if (result.kind === 'split') {
-      log.error('the data of members differs, and no majority agrees', fields);
-      // A voter that has not responded may still decide the split.
-      if (result.isFinal && mayAlarm) this.#raiseAlarm(noMember);
-      return;
-    }
-    log.error('the data of members differs from the majority', { members: result.differing.map(idToHex), ...fields });
-    const error = `its hash at revision ${revision} differs from that of a majority`;
-    const differs = result.differing.includes(member.memberId);
-    if (differs && repair.isPossible) repair.onHashMismatch(error);
-    else if (mayAlarm && differs) this.#raiseAlarm(member.memberId);
-    else if (mayAlarm) for (const id of result.differing) this.#requestSelfCheck(id);
-  }
-
-  /** Asks a member to check itself. A timeout raises no alarm, because the member may have halted for repair. */
-  #requestSelfCheck(id: MemberId): void {
-    const nowMs = this.#deps.member.nowMs();
-    const { times = 0, sinceMs = nowMs } = this.#checkRequests.get(id) ?? {};
-    this.#checkRequests.set(id, { times: times + 1, sinceMs });
-    if (times >= selfRepairLimit.times && nowMs - sinceMs >= selfRepairLimit.ms) this.#raiseAlarm(id);
-    const headers = { 'Content-Length': '0' };
-    const request = {
-      method: 'POST',
-      path: checkHashPath,
-      headers,
-      body: noBytes,
-      timeoutMs: requestTimeoutMs,
-    } as const;
-    this.#deps.peers.request(id, request, (response) => {
-      if (response?.status === 404 || response?.status === 409) this.#raiseAlarm(id);
-    });
-  }
-
-  #raiseAlarm(memberID: MemberId): void {
-    const { member, alarms, log } = this.#deps;
-    if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
-    log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });
-    raiseCorrupt(member, memberID, log);
+    this.#deps.store.counters.hashMismatches++;
+    this.#handler.handle(result, found);
   }
 }
 

@@ -5,12 +5,11 @@
  * Afterwards, `node tools/manifests.js` copies the rules into the Helm chart.
  */
 import { writeFileSync } from 'node:fs';
-import { advice, durationParts, fillTemplate } from '../dist/diagnosis/advice.js';
-import { detailedAdvice } from '../dist/diagnosis/detailed-advice.js';
+import { advice } from '../dist/diagnosis/advice.js';
+import { durationParts, fillTemplate } from '../dist/diagnosis/template.js';
 import { alertThresholds, thresholds } from '../dist/diagnosis/thresholds.js';
 
 const limits = { ...thresholds, ...alertThresholds };
-const wording = { ...advice, ...detailedAdvice };
 
 const instance = '{{ $labels.instance }}';
 const job = '{{ $labels.job }}';
@@ -21,8 +20,8 @@ const percent = '{{ $value | humanizePercentage }}';
 const replicas = 'on (job, instance) quorate_is_replica == 1';
 const duration = '{{ $value | humanizeDuration }}';
 
-/** @param {keyof typeof wording} kind */
-const title = (kind, values = {}) => fillTemplate(wording[kind].title, { name: instance, n: count, ...values });
+/** @param {keyof typeof advice} kind */
+const title = (kind, values = {}) => fillTemplate(advice[kind].title, { name: instance, n: count, ...values });
 
 /** @param {number} seconds */
 const inWords = (seconds) => durationParts(seconds).join(' ');

@@ -1,21 +1,8 @@
 /**
- * Message templates for findings, shared by `quoratectl` and the dashboard, which also translates them to Chinese.
- *
- * Names in braces are filled with the finding's values. A name that ends in `Bytes` is shown as a size, and one that ends in
- * `Seconds` as a duration. A command that contains a name or a URL is built by `shellCommand` and passed as `{command}`.
+ * The words for every kind of finding, shared by `quoratectl` and the dashboard, which also translates them to Chinese.
+ * `template.ts` describes the format.
  */
-export type Values = Readonly<Record<string, string | number>>;
-
-export interface Advice<Text extends string = string> {
-  readonly title: Text;
-  /** The impact on clients. */
-  readonly text?: Text;
-  /** What to do. `needs` names one of the finding's values, and the step is omitted if that value is 0. */
-  readonly steps: readonly { readonly text?: Text; readonly command?: string; readonly needs?: string }[];
-}
-
-export const stepsOf = <Text extends string>({ steps }: Advice<Text>, values: Values): Advice<Text>['steps'] =>
-  steps.filter(({ needs }) => needs === undefined || values[needs] !== 0);
+import type { Advice } from './template.js';
 
 const replaceCertificateSteps = [
   { text: 'Issue a new certificate and replace the file. The member reloads it without a restart.' },
@@ -73,7 +60,194 @@ const repairing = {
   ],
 } as const;
 
+const membersDiffer = 'The members have different data.';
+const memberDiffers = 'Data on {name} differs from the rest of the cluster.';
+const fasterDiskStep = {
+  text: 'Move the data to a faster disk, or check what else is using this one:',
+  command: 'iostat -x 1',
+} as const;
+const retryStep = { text: 'Retry with a longer timeout:', command: 'quoratectl doctor --command-timeout=5m' } as const;
+
+const replaceMemberSteps = [
+  { text: 'Replace it:', command: '{remove}' },
+  {
+    text: 'Move its data directory aside, and keep it until you are sure that nothing is missing. Then:',
+    command: '{add}',
+  },
+  { text: 'Start it with --initial-cluster-state=existing' },
+] as const;
+
+const compactSteps = [
+  { text: 'Compact the history:', command: 'quoratectl compaction {revision}' },
+  { text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
+] as const;
+const acceptWritesStep = { text: 'Accept writes again:', command: 'quoratectl alarm disarm' } as const;
+const freeSpaceSteps = [
+  ...compactSteps,
+  {
+    text: 'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.',
+  },
+] as const;
+const catchingUpSteps = [
+  { text: 'Check its disk, network and log.' },
+  { needs: 'isVoter', text: 'Do not stop another member until it has caught up.' },
+] as const;
+
 export const advice = {
+  splitClusters: {
+    title: 'The members belong to different clusters: {groups}.',
+    text: 'This happens when only some members are restored from a backup, or started with a new token.',
+    steps: [
+      {
+        text: 'Before you delete any data, find out which members have the data that you want to keep: see docs/how-to/recovery.md',
+      },
+    ],
+  },
+  otherCluster: {
+    title: '{name} is running, but belongs to another cluster.',
+    text: 'This happens when only some members are restored from a backup, or started with a new token.',
+    steps: replaceMemberSteps,
+  },
+  noQuorum: {
+    title: 'No quorum. Writes are blocked.',
+    text: 'Voters responding: {up} of {all}. A quorum needs {needed}.',
+    steps: [{ text: 'Start the missing members.' }, { text: 'If their disks are lost, see docs/how-to/recovery.md.' }],
+  },
+  noSpare: { title: '{up} of {all} voting members are responding: one more failure will block writes.', steps: [] },
+  neverStarted: {
+    title: '{name} was added, but has never started.',
+    steps: [{ text: 'Start it, or remove it:', command: '{remove}' }],
+    variants: {
+      withoutQuorum: {
+        steps: [
+          { text: 'Start it with the peer URL that was added: {peerUrls}' },
+          {
+            text: 'Removing it needs a quorum. If there is none without it and it cannot start, rebuild the cluster from a running member: see "Quorum lost" in docs/how-to/recovery.md.',
+          },
+        ],
+      },
+    },
+  },
+  // If only the others were restored, this member may hold the last copy of some writes.
+  notServing: {
+    title: '{name} is running, but is not serving clients at {endpoint}.',
+    steps: [
+      { text: 'If it has just started, wait. Otherwise, check its log.' },
+      { text: 'Keep its data until you know the cause: it may have changes that the others have lost.' },
+    ],
+  },
+  handshakeFails: {
+    title: '{name} is running, but the TLS handshake at {endpoint} fails: {fault}.',
+    steps: [{ text: 'Check its certificate, and your --cacert, --cert and --key.' }],
+  },
+  slowLogin: {
+    title: '{name} is running, but did not verify your password in time, so its state is unknown.',
+    steps: [retryStep, { text: 'Logins are slow on a busy machine, and with a high --bcrypt-cost.' }],
+  },
+  silent: {
+    title: 'No response from {names}.',
+    steps: [
+      { needs: 'isDown', text: 'Start it. If it stops again, check its log.' },
+      {
+        needs: 'isMute',
+        text: 'Check its host, network and log. Test it from the host of another member:',
+        command: '{reach}',
+      },
+      // Without a quorum a removal would fail, and the member may hold writes that others lack.
+      { needs: 'hasQuorum', text: 'Only if its disk is lost:', command: '{remove}' },
+    ],
+  },
+  noLeader: {
+    title: 'No leader is known to {names}.',
+    steps: [
+      {
+        text: 'Check that the members can reach each other at their peer URLs:',
+        command: 'quoratectl member list --consistency=s',
+      },
+    ],
+  },
+  otherData: {
+    title: memberDiffers,
+    text: 'Was it restored from a backup while {others} kept their data? Clients can read different values from different members.',
+    steps: [{ text: 'First look for changes that only {name} has:', command: '{read}' }, ...replaceMemberSteps],
+  },
+  splitData: {
+    title: membersDiffer,
+    text: 'Members that agree: {groups}. Clients can read different values from different members.',
+    steps: [
+      {
+        text: 'Read a key from each member, and compare the values:',
+        command: 'quoratectl get KEY --consistency=s --endpoints=URL',
+      },
+      { text: 'Replace each member whose data is incorrect: see docs/how-to/recovery.md' },
+    ],
+  },
+  notCompared: {
+    title: 'The data of {names} could not be compared: {fault}.',
+    steps: [
+      { needs: 'isDenied', text: 'Run as root:', command: 'quoratectl doctor --user=root' },
+      { needs: 'isLate', ...retryStep },
+    ],
+  },
+  corrupt: {
+    title: memberDiffers,
+    text: 'The cluster rejects writes until the data is consistent again.',
+    steps: [
+      { text: 'Compare the hashes of all members:', command: 'quoratectl endpoint hashkv --cluster' },
+      { text: 'Save a snapshot of each member, because the one that differs may hold writes that the others lack.' },
+      { text: 'Then replace each member whose data is incorrect: see docs/how-to/recovery.md' },
+      acceptWritesStep,
+    ],
+    variants: { undecided: { title: membersDiffer } },
+  },
+  noSpace: {
+    title: 'Out of space. Writes are rejected.',
+    text: 'The database of {name} is full. Reads and deletes still work. Compacting the history frees space.',
+    steps: [
+      {
+        needs: 'isLiveData',
+        text: 'First delete keys that you no longer need, or raise --quota-backend-bytes on all members. Compaction frees only old revisions.',
+      },
+      {
+        needs: 'isLiveData',
+        text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to.',
+      },
+      { needs: 'isFull', ...compactSteps[0] },
+      { needs: 'isFull', ...compactSteps[1] },
+      {
+        needs: 'mayBeLiveData',
+        text: 'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.',
+      },
+      { needs: 'hasRoom', text: 'Enough space has been freed since then, but the alarm does not end by itself.' },
+      acceptWritesStep,
+    ],
+  },
+  nearlyFull: {
+    title: 'Nearly out of space.',
+    text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. Once the quota is reached, all writes are rejected.',
+    steps: freeSpaceSteps,
+  },
+  filling: {
+    title: 'Out of space in {leftSeconds}.',
+    text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.',
+    steps: freeSpaceSteps,
+  },
+  lagging: {
+    title: '{name} is far behind.',
+    text: 'It has {n} entries left to apply.',
+    steps: catchingUpSteps,
+    variants: { receivingSnapshot: { text: 'It is receiving a snapshot.' } },
+  },
+  slowAnswer: { title: '{name} took {n} ms to respond.', steps: [] },
+  slowDisk: { title: 'The disk of {name} is slow.', text: 'A WAL sync takes {n} ms.', steps: [fasterDiskStep] },
+  stuckDisk: {
+    title: '{n} writes are pending on {name}, and none is reaching its disk.',
+    steps: [
+      fasterDiskStep,
+      { text: 'If the disk is idle, check that this member and the leader can reach each other at their peer URLs.' },
+    ],
+    variants: { oneWrite: { title: '1 write is pending on {name}, and none is reaching its disk.' } },
+  },
   certificateExpired: {
     title: 'A certificate of {name} expired {agoSeconds} ago.',
     text: 'It is set by {flag}. New connections that depend on it are rejected.',
@@ -103,6 +277,16 @@ export const advice = {
       { text: 'If it has moved:', command: '{command}' },
       { text: 'Otherwise, correct its --initial-advertise-peer-urls.' },
     ],
+    variants: {
+      withoutQuorum: {
+        steps: [
+          { text: 'Updating the list needs a quorum, so first make a majority reachable at their listed URLs again.' },
+          {
+            text: 'If that is impossible, rebuild the cluster from one member: see "Quorum lost" in docs/how-to/recovery.md.',
+          },
+        ],
+      },
+    },
   },
   diskFull: {
     title: 'The disk of {name} is full.',
@@ -462,28 +646,5 @@ export const advice = {
 
 export type AdviceKind = keyof typeof advice;
 
-/** How a program formats numbers. */
-export interface Units {
-  size(bytes: number): string;
-  duration(seconds: number): string;
-}
-
-export function formatValues(values: Values, units: Units): Values {
-  const format = (name: string, value: number) => {
-    if (name.endsWith('Bytes')) return units.size(value);
-    return name.endsWith('Seconds') ? units.duration(value) : Math.round(value).toLocaleString('en-US');
-  };
-  return Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [name, typeof value === 'number' ? format(name, value) : value]),
-  );
-}
-
-export const fillTemplate = (template: string, values: Values): string =>
-  template.replace(/\{(\w+)\}/g, (all, name: string) => String(values[name] ?? all));
-
-/** Rounds a duration to the largest unit that is still precise enough. */
-export function durationParts(seconds: number): readonly [count: number, unit: 's' | 'min' | 'h' | 'days'] {
-  if (seconds < 90) return [Math.max(0, Math.round(seconds)), 's'];
-  if (seconds < 5400) return [Math.round(seconds / 60), 'min'];
-  return seconds < 129_600 ? [Math.round(seconds / 3600), 'h'] : [Math.round(seconds / 86_400), 'days'];
-}
+/** Replaces the steps from the first one that needs a quorum, while there is none. */
+export const postponedText = 'Further steps need a quorum. Check again when the cluster has one.';

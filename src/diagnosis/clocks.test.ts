@@ -2,7 +2,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from './diagnose.js';
-import { isSimple } from './finding.js';
 import type { MemberState } from './state.js';
 import { parseSamples, type Vitals, vitalsOf } from './vitals.js';
 
@@ -19,7 +18,6 @@ function cluster(...clocks: number[]): MemberState[] {
 
 const reported = (members: MemberState[]) =>
   diagnose({ now: 1000, alarms: [], members })
-    .filter(isSimple)
     .filter(({ kind }) => /clock/i.test(kind))
     .map(({ level, kind, values }) => `${level} ${kind} ${values.name}`);
 

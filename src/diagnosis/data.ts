@@ -1,8 +1,9 @@
 /** Rules about data integrity: members that differ, damaged files, and repairs. */
 import { broken, type Finding, risky } from './finding.js';
 import { compareHashes } from './hash-comparison.js';
+import { memberValues } from './member-values.js';
 import { repairAdvice } from './repair.js';
-import { type ClusterState, type MemberState, type Members, revisionOf } from './state.js';
+import { type ClusterState, type MemberState, type Members, namesOf, revisionOf } from './state.js';
 
 export function dataFindings({ members, data, alarms }: ClusterState): Finding[] {
   if (data === undefined) return [];
@@ -15,18 +16,36 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
       return { ...member, isCopy: member.vitals?.isCopy === 1, hash: group < 0 ? undefined : group };
     }),
   );
-  // An alarm with ID 0 means that the members found no majority. Only they may know whose data is a copy.
-  const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && /^0+$/.test(member));
+  // Do not overrule members that found no majority. Only they may know whose data is a copy.
+  const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && namesNoMember(member));
   const right = result.kind === 'majority' && !isUndecided ? groups[result.hash] : undefined;
   const findings: Finding[] = [];
-  if (right === undefined && groups.length > 1) findings.push({ kind: 'splitData', level: 'broken', groups });
-  for (const wrong of groups)
-    if (right !== undefined && wrong !== right) findings.push({ kind: 'otherData', level: 'broken', right, wrong });
+  if (right === undefined && groups.length > 1)
+    findings.push(broken('splitData', { groups: groups.map(namesOf).join(' | ') }));
+  for (const wrong of groups) if (right !== undefined && wrong !== right) findings.push(minorityFinding(wrong, right));
   for (const fault of new Set(data.unknown.map((each) => each.error))) {
     const ids = data.unknown.filter((each) => each.error === fault).map(({ member }) => member);
-    findings.push({ kind: 'notCompared', level: 'risky', members: withIds(ids), fault });
+    const isDenied = /permission denied|user name is empty/.test(fault);
+    const conditions = { isDenied: Number(isDenied), isLate: Number(!isDenied) };
+    findings.push(risky('notCompared', { names: namesOf(withIds(ids)), fault, ...conditions }));
   }
   return findings;
+}
+
+const minorityFinding = (wrong: Members, right: Members): Finding => ({
+  ...broken('otherData', { name: namesOf(wrong), others: namesOf(right) }),
+  members: wrong,
+  stepValues: wrong.map(memberValues),
+});
+
+/** An alarm with ID 0 means that the members found no majority. */
+const namesNoMember = (id: string): boolean => /^0+$/.test(id);
+
+/** A CORRUPT alarm. Its member may have been removed since. */
+function corruptFinding(id: string, members: Members): Finding {
+  const named = members.filter((member) => member.id === id);
+  const variant = namesNoMember(id) ? 'undecided' : undefined;
+  return { ...broken('corrupt', { name: named[0]?.name ?? id }), members: named, variant };
 }
 
 export function integrityFindings({ members, alarms }: ClusterState): Finding[] {
@@ -35,9 +54,7 @@ export function integrityFindings({ members, alarms }: ClusterState): Finding[] 
   const hasAlarm = alarms.some(({ alarm }) => alarm === 'CORRUPT');
   const corrupt = alarms
     .filter(({ alarm }) => alarm === 'CORRUPT' && !hasConflict)
-    .map(({ member: id }): Finding => {
-      return { kind: 'corrupt', level: 'broken', id, member: members.find((member) => member.id === id) };
-    });
+    .map(({ member }) => corruptFinding(member, members));
   return [...corrupt, ...members.flatMap((member) => damageFindings(member, members, hasAlarm))];
 }
 

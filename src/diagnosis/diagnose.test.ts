@@ -2,12 +2,12 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noSpaceFailure } from '../repair/damage/status.js';
-import { advice, fillTemplate, stepsOf } from './advice.js';
+import { advice } from './advice.js';
 import { diagnose } from './diagnose.js';
-import { isSimple } from './finding.js';
 import { parseRepair } from './repair.js';
 import { secondsUntilFull } from './space.js';
 import type { ClusterState, MemberState } from './state.js';
+import { fillTemplate, stepsOf } from './template.js';
 import { parseSamples, type Vitals, vitalsOf } from './vitals.js';
 
 const now = 1_800_000_000;
@@ -21,8 +21,9 @@ const member = (id: number, change: Partial<MemberState> = {}): MemberState => (
 /** The kinds that are found in a cluster of three, of which the first members differ from the plain ones. */
 function kinds(changes: readonly Partial<MemberState>[], rest: Partial<ClusterState> = {}): string {
   const findings = diagnose({ now, alarms: [], members: [1, 2, 3].map((id) => member(id, changes[id - 1])), ...rest });
-  for (const finding of findings.filter(isSimple)) {
-    const words = fillTemplate(JSON.stringify(advice[finding.kind]), finding.values);
+  for (const finding of findings) {
+    const values = { ...finding.stepValues?.[0], ...finding.values };
+    const words = fillTemplate(JSON.stringify(advice[finding.kind]), values);
     equal(/\{\w+\}/.exec(words)?.[0], undefined, `${finding.kind} has all its values`);
   }
   return findings.map(({ kind }) => kind).join();
@@ -64,9 +65,7 @@ test('unsafe settings are reported once', () => {
 
 test('nobody is told to remove a replica that has become the only voter', () => {
   const members = [member(1, { vitals: { replicaVotes: 1 } })];
-  const steps = diagnose({ now, alarms: [], members })
-    .filter(isSimple)
-    .flatMap(({ kind, values }) => stepsOf(advice[kind], values));
+  const steps = diagnose({ now, alarms: [], members }).flatMap(({ kind, values }) => stepsOf(advice[kind], values));
   deepEqual(steps, [{ text: 'If it should vote, restart it without --replica.' }]);
 });
 
@@ -149,7 +148,9 @@ test('a compaction is missing if many old revisions are kept and nobody drops th
 test('once the space has been freed, only the alarm is left to disarm', () => {
   const hasSpace = (compactRevision: number) => {
     const members = [member(1, { database: database(1e6), revision: 100, vitals: { compactRevision } })];
-    return diagnose({ now, members, alarms: [{ member: '1', alarm: 'NOSPACE' }] }).some((found) => 'hasRoom' in found);
+    return diagnose({ now, members, alarms: [{ member: '1', alarm: 'NOSPACE' }] }).some(
+      ({ values }) => values.hasRoom === 1,
+    );
   };
   deepEqual([hasSpace(99), hasSpace(100)], [false, true]);
 });
@@ -164,7 +165,6 @@ test('the alarm NOSPACE is blamed on the disk if the database is far from its qu
 function stepsWhenFull(first: Partial<MemberState>): string {
   const others = [2, 3].map((id) => member(id, { revision: 12_345, database: database(3e7) }));
   return diagnose({ now, alarms: [{ member: '1', alarm: 'NOSPACE' }], members: [member(1, first), ...others] })
-    .filter(isSimple)
     .map(({ kind, values }) => fillTemplate(JSON.stringify(stepsOf<string>(advice[kind], values)), values))
     .join();
 }

@@ -8,8 +8,9 @@ import { backupFindings } from './backups.js';
 import { certificateFindings } from './certificates.js';
 import { clockFindings } from './clocks.js';
 import { dataFindings, integrityFindings } from './data.js';
-import { type Finding, risky } from './finding.js';
+import { broken, type Finding, risky } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
+import { memberValues } from './member-values.js';
 import {
   absenceFindings,
   clientUrlFindings,
@@ -42,7 +43,7 @@ function findingsOf(cluster: ClusterState): readonly Finding[] {
   if (clusters.length > 1 && majorityOf(clusters, members) === undefined) {
     const absent = members.filter(({ clusterId }) => clusterId === undefined);
     return [
-      { kind: 'splitClusters', level: 'broken', clusters },
+      broken('splitClusters', { groups: clusters.map(namesOf).join(' | ') }),
       ...absent.flatMap((member) => absenceFindings(member, false)),
     ];
   }
@@ -52,7 +53,7 @@ function findingsOf(cluster: ClusterState): readonly Finding[] {
   const quorum = quorumAmong(members, own.members);
   return [
     ...quorumFindings(quorum, members),
-    ...others.map((member): Finding => ({ kind: 'otherCluster', level: 'broken', member })),
+    ...others.map((member) => broken('otherCluster', memberValues(member))),
     ...own.members.flatMap((member) => peeringFindings(member, own.members, quorum.up >= quorum.needed)),
     ...dataFindings(cluster),
     ...integrityFindings(own),

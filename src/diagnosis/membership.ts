@@ -1,11 +1,12 @@
 /** Rules about membership: the quorum, unresponsive members, the leader and versions. */
 import { shellCommand } from '../base/text/shell-word.js';
-import { broken, type Details, type Finding, risky } from './finding.js';
+import { broken, type Finding, risky } from './finding.js';
+import { memberValues } from './member-values.js';
 import { type ClusterState, type MemberState, type Members, namesOf, quorumOf } from './state.js';
 import { thresholds } from './thresholds.js';
 import { isReplica } from './vitals.js';
 
-type Quorum = Details['noQuorum'];
+type Quorum = { readonly up: number; readonly voters: number; readonly needed: number };
 
 /** Whether our TLS handshake with the member failed. It is running, and its peers may still reach it. */
 export const failsHandshake = ({ error = '' }: Pick<MemberState, 'error'>): boolean => /\b(tls|x509): /.test(error);
@@ -36,12 +37,13 @@ export function quorumAmong(members: Members, eligible: Members): Quorum {
 
 export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   const { up, voters, needed } = quorum;
-  if (up < needed) return [{ kind: 'noQuorum', level: 'broken', ...quorum }];
+  const values = { up, all: voters, needed };
+  if (up < needed) return [broken('noQuorum', values)];
   // Skip the warnings below if a history conflict already blocks writes.
   if (members.some(({ repair, isLearner }) => repair?.conflict && !isLearner)) return [];
   // Skip them too if the quorum depends on a voter with a stalled disk.
   if (up === needed && members.some(({ stuckWrites = 0, isLearner }) => stuckWrites > 0 && !isLearner)) return [];
-  if (up === needed && up < voters) return [{ kind: 'noSpare', level: 'risky', ...quorum }];
+  if (up === needed && up < voters) return [risky('noSpare', values)];
   return voters === 2 && members.filter((member) => !isReplica(member)).length === 2 ? [risky('twoMembers')] : [];
 }
 
@@ -85,11 +87,16 @@ export function clientUrlFindings(members: Members): Finding[] {
 export function absenceFindings(member: MemberState, hasQuorum: boolean): Finding[] {
   // Members that are under repair or waiting for disk space have their own findings.
   if (member.responds || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
-  if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
-  if (member.isLoginSlow) return [{ kind: 'slowLogin', level: 'risky', member }];
-  if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];
-  if (member.clusterId !== undefined) return [{ kind: 'notServing', level: 'broken', member }];
-  return [{ kind: 'silent', level: 'broken', member, hasQuorum }];
+  const values = memberValues(member);
+  if (!member.isStarted) return [risky('neverStarted', values)];
+  if (member.isLoginSlow) return [risky('slowLogin', values)];
+  if (failsHandshake(member)) return [broken('handshakeFails', values)];
+  if (member.clusterId !== undefined) return [broken('notServing', values)];
+  const { name, endpoint, error } = member;
+  // `error` is set only if this program has called the endpoint directly.
+  const names = error === undefined ? name : `${name}${endpoint && ` at ${endpoint}`}${error && `: ${error}`}`;
+  const conditions = { isDown: error ? 1 : 0, isMute: error ? 0 : 1, hasQuorum: Number(hasQuorum) };
+  return [broken('silent', { ...values, names, ...conditions })];
 }
 
 /** Reports why a member is cut off from its peers. If a certificate is rejected, reports only that, for its holder. */
@@ -110,7 +117,7 @@ export function peeringFindings(member: MemberState, members: Members, hasQuorum
 export function leaderFindings({ members, leaderChanges = 0 }: ClusterState): Finding[] {
   const lost = members.filter(({ hasLeader }) => hasLeader === false);
   return [
-    ...(lost.length === 0 ? [] : [{ kind: 'noLeader', level: 'broken', members: lost } as const]),
+    ...(lost.length === 0 ? [] : [broken('noLeader', { names: namesOf(lost) })]),
     ...(leaderChanges > thresholds.leaderChanges ? [risky('leaderChanges', { n: leaderChanges })] : []),
   ];
 }

@@ -97,9 +97,16 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
       ({ database }) =>
         database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
     );
+  // Every member has space again, so only the alarm remains.
   const hasRoom = isCompacted && shares.length === members.length && Math.max(...shares) < thresholds.quotaShare;
-  const found = { kind: 'noSpace', level: 'broken', name: member?.name ?? id, revision, isLiveData } as const;
-  return hasRoom ? { ...found, hasRoom } : found;
+  return broken('noSpace', {
+    name: member?.name ?? id,
+    revision: String(revision),
+    isLiveData: Number(isLiveData),
+    mayBeLiveData: Number(!isLiveData && !hasRoom),
+    hasRoom: Number(hasRoom),
+    isFull: Number(!hasRoom),
+  });
 }
 
 /** Reports a database that is near its quota, or soon will be. It names only the worst member, as all are similar. */
@@ -107,9 +114,15 @@ function growthFindings(members: Members, revision: number): Finding[] {
   const known = members.flatMap((member) =>
     member.database === undefined ? [] : { member, ...member.database, ...quotaUsageOf(member) },
   );
+  const valuesOf = ({ member, sizeBytes, quotaBytes }: (typeof known)[number]) => ({
+    name: member.name,
+    sizeBytes,
+    quotaBytes,
+    revision: String(revision),
+  });
   const [fullest] = known.toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a));
   if (fullest !== undefined && quotaShareOf(fullest) >= thresholds.quotaShare)
-    return [{ kind: 'nearlyFull', level: 'risky', revision, ...fullest }];
+    return [risky('nearlyFull', valuesOf(fullest))];
   const [soonest] = known
     .map((each) => {
       const uncounted = (each.member.database?.sizeBytes ?? 0) - each.sizeBytes;
@@ -118,7 +131,7 @@ function growthFindings(members: Members, revision: number): Finding[] {
     })
     .toSorted((a, b) => a.seconds - b.seconds);
   const isSoon = soonest !== undefined && soonest.seconds < thresholds.fullWithinSeconds;
-  return isSoon ? [{ kind: 'filling', level: 'risky', revision, ...soonest }] : [];
+  return isSoon ? [risky('filling', { ...valuesOf(soonest), leftSeconds: soonest.seconds })] : [];
 }
 
 const stepSeconds = 15;

@@ -1,9 +1,9 @@
 // Proves: while a cluster has no quorum, no finding advises a command that needs one.
 import { deepEqual, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { fillTemplate } from './advice.js';
 import { diagnose } from './diagnose.js';
 import type { MemberState } from './state.js';
+import { fillTemplate } from './template.js';
 import { wordingOf } from './wording.js';
 
 function stepsFor(...changes: readonly Partial<MemberState>[]) {

@@ -20,19 +20,6 @@ import { risky } from '../../dist/diagnosis/finding.js';
  * @property {string} [note] Background and links. It has a remedy only if there is no finding.
  */
 
-const level = 'broken';
-const member = {
-  id: 'ID',
-  name: 'MEMBER',
-  isLearner: false,
-  isStarted: true,
-  endpoint: '',
-  peerUrls: [],
-  responds: true,
-};
-/** Findings take a number, which the page shows as `REVISION`. */
-const revision = Number.MAX_SAFE_INTEGER;
-const database = { sizeBytes: 0, inUseBytes: 0, quotaBytes: 0 };
 const values = { revision: 'REVISION', dataBytes: 'N bytes', setAsideBytes: 0, detail: '' };
 
 const certificateUse =
@@ -40,16 +27,16 @@ const certificateUse =
 
 /** @type {Record<string, Runbook>} */
 const runbooks = {
-  EtcdMemberDown: { finding: { kind: 'silent', level, member: { ...member, error: 'refused' }, hasQuorum: true } },
+  EtcdMemberDown: { finding: risky('silent', { isMute: 0, remove: 'quoratectl member remove ID' }) },
   EtcdQuorumLost: {
-    finding: { kind: 'noQuorum', level, up: 1, voters: 3, needed: 2 },
+    finding: risky('noQuorum'),
     note: 'The percentage leaves out learners and replicas that Prometheus has scraped within the last day. The alert also fires if the cluster is healthy but Prometheus can reach neither its leader nor most of its voters.',
   },
   EtcdClusterMissing: {
     note: 'In Kubernetes, look for pods that are pending or deleted. If you removed the cluster on purpose, the alert resolves after an hour.',
   },
   EtcdNoLeader: {
-    finding: { kind: 'noLeader', level, members: [member] },
+    finding: risky('noLeader'),
     note: 'If all members report this, [the quorum is lost](../how-to/recovery.md#quorum-lost).',
   },
   EtcdLeaderChangesOften: {
@@ -60,14 +47,14 @@ const runbooks = {
     finding: risky('failedWrites'),
     note: 'If the failures persist, the cluster has no leader or is overloaded.',
   },
-  EtcdDiskSlow: { finding: { kind: 'slowDisk', level, members: [member], syncMs: 0 } },
+  EtcdDiskSlow: { finding: risky('slowDisk') },
   EtcdPeerSlow: { note: 'Check the network between the two members, and whether either machine is overloaded.' },
-  EtcdDatabaseAlmostFull: { finding: { kind: 'nearlyFull', level, member, revision, ...database } },
+  EtcdDatabaseAlmostFull: { finding: risky('nearlyFull', values) },
   EtcdNoSpace: {
-    finding: { kind: 'noSpace', level, name: member.name, revision, isLiveData: false },
+    finding: risky('noSpace', { ...values, isLiveData: 0, hasRoom: 0 }),
     note: 'The steps below apply if the database has reached its quota. [A full disk or full memory](../how-to/recovery.md#database-space-exceeded) raises the same alarm.',
   },
-  EtcdCorrupt: { finding: { kind: 'corrupt', level, id: member.id, member } },
+  EtcdCorrupt: { finding: risky('corrupt') },
   EtcdDescriptorsAlmostUsedUp: {
     finding: risky('descriptorsHigh'),
     note: 'Set the limit with `LimitNOFILE=` in a systemd unit, or with `ulimit -n` in a shell.',
@@ -77,10 +64,10 @@ const runbooks = {
     note: 'The member keeps working, because it reserves file descriptors for its own files and its peer connections, and memory for its data. Its log says which is short. If that is memory, raise the memory limit.',
   },
   QuorateTenantNearLimit: {
-    finding: { kind: 'tenantNearLimit', level, values },
+    finding: risky('tenantNearLimit', values),
     note: 'See [Quotas](../how-to/quotas.md).',
   },
-  QuorateQuotasFileUnusable: { finding: { kind: 'quotasUnusable', level, values: { ...values, unlimited: 0 } } },
+  QuorateQuotasFileUnusable: { finding: risky('quotasUnusable', { ...values, unlimited: 0 }) },
   QuorateReplicaCutOff: {
     note: "The [replica](../how-to/sites.md) answers only serializable reads, from data that grows stale. Unless the voters have alerts too, they are unaffected: check the network between the replica and the voters' peer URLs.",
   },
@@ -124,7 +111,7 @@ const runbooks = {
     note: 'If the cluster has only one member, that member has no peer to repair itself from, so [take a backup while it still runs](../how-to/repair.md#background-scrub).',
   },
   QuorateHashMismatch: {
-    finding: { kind: 'splitData', level, groups: [] },
+    finding: risky('splitData'),
     note: 'If a majority of the members has the same data, the member that differs [repairs itself](../how-to/repair.md#hash-comparison). Check its disk and memory anyway, because a fault there may have caused the difference. Follow the steps below only if there is no such majority.',
   },
   QuorateScrubOverdue: {
@@ -196,6 +183,5 @@ const withPlaceholders = (summary) =>
  */
 const listItem = (line) =>
   `- ${line
-    .replace(String(revision), 'REVISION')
     .replace(/(?<=^|: )(?:quorate[cu]tl|dmesg|iostat).*|quoratectl doctor|--[\w-]+/g, '`$&`')
     .replace(/docs\/(\S+\.md)/, '[$1](../$1)')}`;

@@ -1,6 +1,6 @@
 /** Translates texts and fills in their placeholders. */
 import { signal } from '@preact/signals';
-import { fillTemplate } from '../../src/diagnosis/advice';
+import { fillTemplate } from '../../src/diagnosis/template';
 import type { chinese } from './chinese';
 
 /** The display language. `preferences.ts` initializes it and persists the user's choice. */

@@ -1,5 +1,5 @@
 /** Formats numbers, sizes and times for display. */
-import { durationParts } from '../../src/diagnosis/advice';
+import { durationParts } from '../../src/diagnosis/template';
 import { t } from '../app/texts';
 
 const none = '–';

@@ -44,7 +44,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   const { state, findings } = assessment;
   const fails: Fails = (...kinds) => findings.some(({ kind }) => kinds.includes(kind));
   const differs = fails('otherData', 'splitData');
-  const behind = findings.flatMap((each) => (each.kind === 'lagging' ? each.member : []));
+  const behind = findings.flatMap((each) => (each.kind === 'lagging' ? (each.members ?? []) : []));
   const sync = slowest(state.members.map(({ id, syncMs }) => syncMs ?? lately(rowOf(id, 'syncP99'))));
   const answer = Math.max(
     0,

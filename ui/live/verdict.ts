@@ -4,17 +4,13 @@
  */
 
 import { diagnose } from '../../src/diagnosis/diagnose';
-import { type DetailedFinding, type Finding, isSimple } from '../../src/diagnosis/finding';
+import type { Finding } from '../../src/diagnosis/finding';
 import type { ClusterState } from '../../src/diagnosis/state';
 import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
-import { advisedVerdict } from './findings/advised';
-import { corrupt, dataMismatch } from './findings/data';
 import { type Facts, type Note, noteOf, type Verdict } from './findings/presentation';
-import { noLeader, noQuorum, silentMember } from './findings/quorum';
-import { filling, nearlyFull, noSpace } from './findings/space';
-import { lagging, slowDisk } from './findings/speed';
+import { presenters, presentFinding } from './findings/presenters';
 import { stateOf } from './state';
 
 /** Finding kinds by impact, worst first. Unlisted kinds rank last. */
@@ -47,56 +43,17 @@ export interface Assessment extends Verdict {
 export function verdictOf(facts: Facts): Assessment {
   const state = stateOf(facts.cluster, facts.leader);
   const findings = diagnose(state).toSorted((a, b) => rankOf(a) - rankOf(b));
-  const verdicts = findings.map((each) => (isSimple(each) ? advisedVerdict(each) : presentFinding(each, facts)));
+  const verdicts = findings.map((each) => presentFinding(each, facts));
   const first = verdicts.find((each) => each !== undefined) ?? healthy(facts);
   const notes = findings.flatMap((finding, at): Note[] => {
     const verdict = verdicts[at];
-    if (isSimple(finding)) return [noteOf(finding)];
+    if (!(finding.kind in presenters)) return [noteOf(finding)];
     return verdict === undefined ? [] : [{ ...verdict, steps: verdict.remedy?.steps ?? [] }];
   });
   const isSame = (a: Pick<Note, 'title' | 'text'>, b: Note) => a.title === b.title && a.text === b.text;
   const isNew = (note: Note, at: number) =>
     !isSame(first, note) && notes.findIndex((each) => isSame(each, note)) === at;
   return { ...first, state, findings, notes: notes.filter(isNew) };
-}
-
-function presentFinding(finding: DetailedFinding, facts: Facts): Verdict | undefined {
-  switch (finding.kind) {
-    case 'corrupt':
-      return corrupt(finding, facts);
-    case 'splitData':
-    case 'otherData':
-      return dataMismatch(finding, facts);
-    case 'noQuorum':
-      return noQuorum(finding, facts);
-    case 'noLeader':
-      return noLeader(finding, facts);
-    case 'noSpace':
-      return noSpace(finding, facts);
-    case 'silent':
-    case 'neverStarted':
-      return silentMember(finding, facts);
-    case 'slowDisk':
-      return slowDisk(finding, facts);
-    case 'lagging':
-      return lagging(finding, facts);
-    case 'nearlyFull':
-      return nearlyFull(finding, facts);
-    case 'filling':
-      return filling(finding, facts);
-    // The verdict on an unresponsive member already reports the remaining fault tolerance.
-    case 'noSpare':
-    // Only a client that connects to each member directly can detect these.
-    case 'splitClusters':
-    case 'otherCluster':
-    case 'notServing':
-    case 'handshakeFails':
-    case 'slowLogin':
-    case 'notCompared':
-    case 'slowAnswer':
-    case 'stuckDisk':
-      return undefined;
-  }
 }
 
 function healthy({ cluster, leader, latency }: Facts): Verdict {

@@ -5,20 +5,20 @@ import { t } from '../../app/texts';
 import { whole } from '../../components/format';
 import { asVerdict, type FindingPresenter, type Headline, noteOf } from './presentation';
 
-export const corrupt: FindingPresenter<'corrupt'> = (finding) =>
+export const corrupt: FindingPresenter = (finding) =>
   asVerdict(noteOf(finding), {
     severity: 'bad',
     short: t('corrupt'),
-    keyMetric: [t('Alarm'), 'CORRUPT', '', finding.member?.name ?? ''],
-    ...replacing(finding.member),
+    keyMetric: [t('Alarm'), 'CORRUPT', '', finding.members?.[0]?.name ?? ''],
+    ...replacing(finding.members?.[0]),
   });
 
-export const dataMismatch: FindingPresenter<'otherData' | 'splitData'> = (finding, { cluster }) =>
+export const dataMismatch: FindingPresenter = (finding, { cluster }) =>
   asVerdict(noteOf(finding), {
     severity: 'bad',
     short: t('data mismatch'),
     keyMetric: [t('Data compared at revision'), whole(cluster.compared?.revision ?? 0), '', t('hashes differ')],
-    ...replacing(finding.kind === 'otherData' ? finding.wrong[0] : undefined),
+    ...replacing(finding.members?.[0]),
   });
 
 const replacing = (member: MemberState | undefined): Pick<Headline, 'todo' | 'page'> =>

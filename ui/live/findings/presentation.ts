@@ -1,6 +1,6 @@
 /** The types with which the dashboard presents the findings of `src/diagnosis/` and their remedies. */
 
-import type { DetailedFinding, Details, Finding } from '../../../src/diagnosis/finding';
+import type { Finding } from '../../../src/diagnosis/finding';
 import { wordingOf } from '../../../src/diagnosis/wording';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf } from '../../api/membership';
@@ -51,10 +51,7 @@ export interface Note {
 }
 
 /** Presents one kind of finding. Returns undefined if another finding already covers it. */
-export type FindingPresenter<Kind extends keyof Details> = (
-  finding: DetailedFinding<Kind>,
-  facts: Facts,
-) => Verdict | undefined;
+export type FindingPresenter = (finding: Finding, facts: Facts) => Verdict | undefined;
 
 export const listed = (members: readonly Member[]): string => members.map(nameOf).join(', ');
 export const isSilent = ({ state }: Member): boolean => state === 'silent';

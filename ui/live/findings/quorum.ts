@@ -1,7 +1,7 @@
 /** Findings about unresponsive members and the quorum. */
 
-import { detailedAdvice } from '../../../src/diagnosis/detailed-advice';
-import { reachabilityCommand } from '../../../src/diagnosis/wording';
+import { advice } from '../../../src/diagnosis/advice';
+import { reachabilityCommand } from '../../../src/diagnosis/member-values';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf, quorumOf, votersAmong } from '../../api/membership';
 import { t } from '../../app/texts';
@@ -50,7 +50,7 @@ export function lacksQuorum(facts: Seen): boolean {
   return !hearsLeader(facts) && voters.filter((member) => !isSilent(member)).length < quorumOf(voters.length);
 }
 
-export const noQuorum: FindingPresenter<'noQuorum'> = (finding, facts) => {
+export const noQuorum: FindingPresenter = (finding, facts) => {
   if (hearsLeader(facts)) return undefined;
   const { cluster } = facts;
   return (
@@ -64,7 +64,7 @@ export const noQuorum: FindingPresenter<'noQuorum'> = (finding, facts) => {
   );
 };
 
-export const noLeader: FindingPresenter<'noLeader'> = (finding, facts) => {
+export const noLeader: FindingPresenter = (finding, facts) => {
   const { cluster, leader, leaderlessSeconds } = facts;
   if (lacksQuorum(facts)) return undefined;
   const [short, todo] = [t('no leader'), t('Restore connectivity between the members')];
@@ -82,7 +82,7 @@ export const noLeader: FindingPresenter<'noLeader'> = (finding, facts) => {
 };
 
 /** Reports all unresponsive members in one verdict. Its steps are those of the first. */
-export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (finding, facts) => {
+export const silentMember: FindingPresenter = (finding, facts) => {
   const { cluster } = facts;
   const silent = cluster.members.filter((member) => isSilent(member) && member.repair === undefined);
   if (silent.length === 0 || lacksQuorum(facts)) return undefined;
@@ -91,13 +91,13 @@ export const silentMember: FindingPresenter<'silent' | 'neverStarted'> = (findin
   const [up, all] = [voters.filter((member) => !isSilent(member)).length, voters.length];
   const spare = up - quorumOf(all);
   const note = noteOf(finding);
-  return asVerdict(silent.length > 1 ? { ...note, title: t(detailedAdvice.silent.title, { names }) } : note, {
+  return asVerdict(silent.length > 1 ? { ...note, title: t(advice.silent.title, { names }) } : note, {
     severity: 'warn',
     short: t('{names} unreachable', { names }),
     impact:
       spare > 0
         ? t('Reads and writes continue. {n} more can fail.', { n: spare })
-        : t(detailedAdvice.noSpare.title, { up, all }),
+        : t(advice.noSpare.title, { up, all }),
     keyMetric: membersUp(cluster.members),
     todo: t('Start {names}', { names }),
   });

@@ -8,8 +8,8 @@ import { t } from '../../app/texts';
 import { ms, whole } from '../../components/format';
 import { asVerdict, type FindingPresenter, isSilent, noteOf } from './presentation';
 
-export const slowDisk: FindingPresenter<'slowDisk'> = (finding, { cluster, leader }) => {
-  const { members } = finding;
+export const slowDisk: FindingPresenter = (finding, { cluster, leader }) => {
+  const { members = [] } = finding;
   const member = members.find(({ id }) => id === leader?.id) ?? members[0];
   if (member === undefined) return undefined;
   const [name, leads] = [namesOf(members), member.id === leader?.id];
@@ -30,8 +30,8 @@ export const slowDisk: FindingPresenter<'slowDisk'> = (finding, { cluster, leade
   });
 };
 
-export const lagging: FindingPresenter<'lagging'> = (finding, { leader }) => {
-  const { id, name } = finding.member;
+export const lagging: FindingPresenter = (finding, { leader }) => {
+  const { id, name = '' } = finding.members?.[0] ?? {};
   const follower = leader?.view?.followers.find((each) => each.id === id);
   return asVerdict(noteOf(finding), {
     severity: 'warn',

@@ -1,8 +1,8 @@
 /** `quoratectl clients` and `clients close` */
 import { quote } from '../../../base/text/go-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
-import { durationParts } from '../../../diagnosis/advice.js';
 import { clientText, methodsText } from '../../../diagnosis/clients.js';
+import { durationParts } from '../../../diagnosis/template.js';
 import type { Command } from '../../command-tree.js';
 import { limitArguments } from '../argument-limit.js';
 import { badArguments, exitCode, Failure } from '../failure.js';

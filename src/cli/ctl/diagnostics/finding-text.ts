@@ -1,9 +1,9 @@
 /** Findings as `doctor` and `top` print them: a sentence or two, and the commands that fix the problem. */
 
 import { printBytes } from '../../../base/text/go-text.js';
-import { durationParts, fillTemplate, type Values } from '../../../diagnosis/advice.js';
 import type { BackupAges } from '../../../diagnosis/backups.js';
 import type { Finding as Found, Level } from '../../../diagnosis/finding.js';
+import { durationParts, fillTemplate, type Values } from '../../../diagnosis/template.js';
 import { wordingOf } from '../../../diagnosis/wording.js';
 import type { AddConnectionFlags } from '../context/connection-flags.js';
 

@@ -1,11 +1,17 @@
-/** The headlines of the findings that are a row of `advice.ts`. */
-import { type AdviceKind, formatValues } from '../../../src/diagnosis/advice';
-import type { SimpleFinding } from '../../../src/diagnosis/finding';
+/** How the dashboard presents each kind of finding. A kind that is not listed here is only ever a note. */
+import type { AdviceKind } from '../../../src/diagnosis/advice';
+import type { Finding } from '../../../src/diagnosis/finding';
+import { formatValues } from '../../../src/diagnosis/template';
 import { type Text, t } from '../../app/texts';
 import { duration, size } from '../../components/format';
-import { asVerdict, noteOf, type Verdict } from './presentation';
+import { corrupt, dataMismatch } from './data';
+import { asVerdict, type Facts, type FindingPresenter, noteOf, type Verdict } from './presentation';
+import { noLeader, noQuorum, silentMember } from './quorum';
+import { filling, nearlyFull, noSpace } from './space';
+import { lagging, slowDisk } from './speed';
 
-interface Headline {
+/** The words that make a verdict of a finding that needs nothing but its own values. */
+interface FixedHeadline {
   readonly short: Text;
   readonly todo: Text;
   /** The headline metric: its label, the name of its value, and what it is compared with. */
@@ -20,8 +26,23 @@ const memory = { short: 'low memory', todo: 'Give {name} more memory' } as const
 const failingBackup = { short: 'backup failing', todo: 'Find out why backups are failing' } as const;
 const repair = { short: '{name}: repairing', todo: 'Wait for {name} to finish its repair' } as const;
 
-/** Headlines for the findings that are urgent enough to become the verdict. */
-const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
+const hidden: FindingPresenter = () => undefined;
+
+export const presenters: { readonly [Kind in AdviceKind]?: FixedHeadline | FindingPresenter } = {
+  corrupt,
+  splitData: dataMismatch,
+  otherData: dataMismatch,
+  noQuorum,
+  noLeader,
+  noSpace,
+  silent: silentMember,
+  neverStarted: silentMember,
+  slowDisk,
+  lagging,
+  nearlyFull,
+  filling,
+  // The verdict on an unresponsive member already reports the remaining fault tolerance.
+  noSpare: hidden,
   diskFull: { short: 'disk full', ...freeDisk },
   diskWaits: { short: 'disk full', ...freeDisk },
   diskWasFull: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Database', 'dataBytes'] },
@@ -83,9 +104,13 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   },
 };
 
-export function advisedVerdict(finding: SimpleFinding): Verdict | undefined {
-  const headline = headlines[finding.kind];
-  if (headline === undefined) return undefined;
+/** Returns undefined if the finding is not urgent enough to become the verdict, or if another one covers it. */
+export function presentFinding(finding: Finding, facts: Facts): Verdict | undefined {
+  const presenter = presenters[finding.kind];
+  return typeof presenter === 'object' ? fixedVerdict(finding, presenter) : presenter?.(finding, facts);
+}
+
+function fixedVerdict(finding: Finding, headline: FixedHeadline): Verdict {
   const values = formatValues(finding.values, { size, duration });
   const [name, value, about] = headline.keyMetric;
   const [amount = '–', unit = ''] = String(values[value]).split(' ');

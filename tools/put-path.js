@@ -6,29 +6,21 @@
  * of the turn it is written to the log. When the log is durable, the request is applied and answered.
  */
 import fs from 'node:fs';
-import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { connect } from '../dist/client/index.js';
+import { WalWriter } from '../dist/formats/wal/writer.js';
+import { startMember } from '../dist/index.js';
+import { ProposalBatch } from '../dist/member/proposals/proposal-batch.js';
+import { ServerCall } from '../dist/wire/grpc/server-call.js';
 
 Error.stackTraceLimit = 200;
 const key = 'a-key-that-is-nowhere-else';
 let isWatched = false;
 
-// These functions must be patched before any module imports them.
-for (const name of ['write', 'writeSync']) {
-  const original = fs[name];
-  fs[name] = (file, bytes, ...rest) => {
-    if (isWatched && bytes instanceof Uint8Array && Buffer.from(bytes).includes(key))
-      tell('from the end of the turn to the disk');
-    return original(file, bytes, ...rest);
-  };
-}
-syncBuiltinESMExports();
-const { connect } = await import('../dist/client/index.js');
-const { startMember } = await import('../dist/index.js');
-const { ProposalBatch } = await import('../dist/member/proposals/proposal-batch.js');
-const { ServerCall } = await import('../dist/wire/grpc/server-call.js');
 watch(ProposalBatch.prototype, 'add', 'from the socket to the batch of the turn');
+// The system call is no place to look: on a fast disk it is deferred to the end of the turn, and has a stack of its own.
+watch(WalWriter.prototype, 'append', 'from the end of the turn to the WAL', (batch) => batch.entries.length > 0);
 watch(ServerCall.prototype, 'reply', 'from the disk to the answer');
 
 const dir = fs.mkdtempSync(join(tmpdir(), 'quorate-path-'));
@@ -45,18 +37,16 @@ await etcd.close();
 await member.close();
 fs.rmSync(dir, { recursive: true });
 
-function watch(prototype, name, what) {
+function watch(prototype, name, what, isOfPut = () => true) {
   const original = prototype[name];
   prototype[name] = function watched(...args) {
-    if (isWatched) tell(what);
+    if (isWatched && isOfPut(...args)) tell(what);
     return original.apply(this, args);
   };
 }
 
 function tell(what) {
   const frames = new Error().stack.split('\n').slice(2);
-  // Values are written to their files in the background, long after the response.
-  if (frames.some((line) => line.includes('/values/'))) return;
   const ours = frames
     .flatMap((line) => /at (?:(.+) \()?.*\/dist\/(.+?)\.js:\d+:\d+/.exec(line)?.slice(1, 3).join('  ') ?? [])
     .reverse();

@@ -34,7 +34,7 @@ import { memberScrub, type ScrubSettings } from './scrub/member-scrub.js';
 import type { Scrub } from './scrub/scrub.js';
 import { ExportedFiles } from './snapshot/exported-files.js';
 import { type FileReceiver, IncomingFiles } from './snapshot/incoming-files.js';
-import { ReceivedDatabase, sampleReceived } from './snapshot/received-database.js';
+import { ReceivedDatabase, sampleReceivedSnapshot } from './snapshot/received-database.js';
 import type { LogHold } from './space/log-trimmer.js';
 import { MemberSpace } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
@@ -323,11 +323,11 @@ class DiskStorage implements Storage {
     return new ReceivedDatabase(snapFolder, index, deps, transfer);
   }
 
-  sampleReceived(index: number, revision: number): SnapshotSample | undefined {
-    return sampleReceived(this.values.io, join(this.#deps.snapFolder, snapDbName(index)), revision);
+  sampleReceivedSnapshot(index: number, revision: number): SnapshotSample | undefined {
+    return sampleReceivedSnapshot(this.values.io, join(this.#deps.snapFolder, snapDbName(index)), revision);
   }
 
-  hasReceived(index: number): boolean {
+  hasReceivedSnapshot(index: number): boolean {
     return this.values.io.exists(join(this.#deps.snapFolder, snapDbName(index)));
   }
 

@@ -66,9 +66,9 @@ export interface Storage {
   markNoQuota?(shouldRecord: boolean): boolean;
   /** Removes the quota that the storage was opened with. */
   liftQuota?(): void;
-  /** See `World.sampleReceived`. */
-  sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
-  hasReceived?(index: number): boolean;
+  /** See `World.sampleReceivedSnapshot`. */
+  sampleReceivedSnapshot?(index: number, revision: number): SnapshotSample | undefined;
+  hasReceivedSnapshot?(index: number): boolean;
   readonly snapshotSpace?: SnapshotSpace;
   /** Replaces all values by the database received for the snapshot at `index`. See `World.restore`. */
   restore(index: number, done: () => void): void;

@@ -209,8 +209,8 @@ export class RunningServer {
       send: (to, message) => peers.send(to, message),
       sendSnapshot: (to, message, dump, done) => peers.sendSnapshot(to, message, dump, done),
       cancelSnapshot: (to) => peers.cancelSnapshot(to),
-      sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
-      hasReceived: (index) => storage.hasReceived?.(index) ?? true,
+      sampleReceivedSnapshot: (index, revision) => storage.sampleReceivedSnapshot?.(index, revision),
+      hasReceivedSnapshot: (index) => storage.hasReceivedSnapshot?.(index) ?? true,
       loadIndex: () => storage.loadIndex(),
       restore(index, done) {
         storage.restore(index, () => {

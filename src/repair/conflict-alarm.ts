@@ -10,7 +10,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcds
 import { newMessage } from '../raft/message.js';
 import { entryType, messageType } from '../wire/raftpb/types.js';
 import type { Conflict } from './damage/history.js';
-import type { HistorySurvey } from './history/history-survey.js';
+import type { HistoryResult, HistorySurvey } from './history/history-survey.js';
 import type { RebuildDeps } from './rebuild/rebuild.js';
 
 const warnIntervalMs = 30_000;
@@ -18,6 +18,13 @@ const warnIntervalMs = 30_000;
 export const conflictAdvice =
   'keep the files of all members, because either history may have acknowledged writes that the other lacks; ' +
   'see "Conflicting histories" in docs/how-to/recovery.md';
+
+const isLeaderWithOurHistory = ({ state, history }: HistoryResult): boolean =>
+  state.kind === 'intact' && state.isLeader && history === 'same';
+
+/** etcd cannot compare histories, so a member that runs it always counts. */
+const mayHaveOtherHistory = ({ state, history }: HistoryResult): boolean =>
+  state.kind === 'etcd' || (state.kind === 'intact' && history !== 'same');
 
 export class ConflictAlarm {
   readonly #conflict: Conflict;
@@ -61,14 +68,13 @@ export class ConflictAlarm {
   #onSurvey(survey: HistorySurvey): void {
     const { log, report } = this.#deps;
     const results = [...survey.values()];
-    if (results.some(({ state, history }) => state.kind === 'intact' && state.isLeader && history === 'same')) {
+    if (results.some(isLeaderWithOurHistory)) {
       log.info('the leader has the history of this member; starting again');
       return report({ kind: 'historyConfirmed' });
     }
     if (this.#isReplica || results.some(({ isCorrupt }) => isCorrupt)) return;
     // Followers forward the proposal to their leader.
-    for (const [id, { state, history }] of survey)
-      if (state.kind === 'etcd' || (state.kind === 'intact' && history !== 'same')) this.#propose(id);
+    for (const [id, result] of survey) if (mayHaveOtherHistory(result)) this.#propose(id);
   }
 
   #propose(to: MemberId): void {

@@ -137,9 +137,11 @@ export class Repair {
 
   /** Called when this member's hash matches a majority's. `isConfirmed`: independent members have all of its data. */
   onHashMatch(isConfirmed: boolean): void {
+    // While the member waited for its peers' hashes, it may have accepted a snapshot, or halted for a repair. The match
+    // then says nothing about the data that it will have next, which may be a copy again.
     const hasPendingSnapshot = this.#deps.node.raft.log.unstable.snapshot !== undefined;
-    // The member may have halted while it waited for the hashes of its peers.
-    if (isConfirmed && !hasPendingSnapshot && this.#deps.mode.current !== 'halted') this.directory?.recordCopy(false);
+    const mayReplaceData = hasPendingSnapshot || this.#deps.mode.current === 'halted';
+    if (isConfirmed && !mayReplaceData) this.directory?.recordIsCopy(false);
     this.report({ kind: 'hashMatched' });
   }
 
@@ -252,6 +254,7 @@ export class Repair {
         damage: { cause: 'log', path: directory.options.logFolder, error },
       });
     } else if (this.#missingTicks * heartbeatMs >= electionMs) {
+      // Counting up from a negative number doubles the wait before the next request.
       this.#missingTicks = -this.#missingTicks;
       this.#requestTransfer(directory);
     }
@@ -262,22 +265,26 @@ export class Repair {
     const { directory } = this;
     const { member, members } = this.#deps;
     const list = members.list();
-    if (directory === undefined || list === this.#recorded || members.member(member.memberId) === undefined) return;
+    if (directory === undefined || list === this.#recorded) return;
+    const listsThisMember = members.member(member.memberId) !== undefined;
+    if (!listsThisMember) return;
     if (!this.#isPublished && directory.identity?.members.length !== 0) return;
     this.#recorded = list;
     directory.recordMembers(list);
   }
 
-  /** Requests a leadership transfer, because an etcd leader resends acknowledged entries only in a new term. */
+  /**
+   * Asks the leader to transfer leadership. An etcd leader remembers that this member acknowledged the lost entries,
+   * and never sends them again in its term. A new leader finds out afresh what each follower has.
+   */
   #requestTransfer(directory: RepairDirectory): void {
     const { member, loop, members, world, log } = this.#deps;
     const known = directory.identity?.members ?? members.list();
     // A learner requests no transfer from a Quorate leader, which resends lost entries anyway.
     const isVoter = known.some(({ id, isLearner }) => id === member.memberId && !isLearner);
     if (!isVoter && world.peers.supports(member.leader, 'lease-batches')) return;
-    const others = known.filter(
-      ({ id, isLearner }) => !isLearner && id !== member.leader && world.peers.activeSinceMs(id) !== undefined,
-    );
+    const isConnectedVoter = ({ id, isLearner }: Member) => !isLearner && world.peers.activeSinceMs(id) !== undefined;
+    const others = known.filter((each) => each.id !== member.leader && isConnectedVoter(each));
     const successor = others[this.#transferAttempts++ % others.length];
     if (successor === undefined) return;
     log.info('asking the leader to hand over, because it does not send lost entries again', {

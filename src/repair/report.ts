@@ -39,7 +39,9 @@ export interface RepairReport extends WalMetadata {
   readonly connected?: readonly MemberId[];
   /** Its `--max-learners`. */
   readonly learnersMax?: number;
+  /** Whether it has the history that the request asked about. */
   readonly history?: HistoryMatch;
+  /** It has halted, but has not proven that its data is damaged. */
   readonly mayBeIntact?: boolean;
 }
 

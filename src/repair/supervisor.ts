@@ -188,7 +188,7 @@ export class Supervisor implements LifecycleLink {
       this.#effects = this.#effects.filter((effect) => ['halt', 'close', 'abstain'].includes(effect.do));
       this.#log(before, next);
     }
-    // A halt must not wait in the queue.
+    // Halt at once. The effect may have to wait in the queue, and the server must run no more code meanwhile.
     if (effects[0]?.do === 'halt') this.#deps.machine.member?.boundary.halt();
     this.#effects.push(...effects);
     this.#runNext();
@@ -272,7 +272,7 @@ export class Supervisor implements LifecycleLink {
   }
 
   #open(done: (result?: LifecycleEvent) => void): void {
-    // Check for a missing WAL first, because opening the server would create a new one.
+    // Check for a missing WAL first. Opening the server would create an empty one, and hide that entries were lost.
     const missing = this.directory?.missingLog();
     if (missing !== undefined) return done({ kind: 'openFailed', damage: missing });
     this.directory?.finishReplacement();

@@ -193,7 +193,7 @@ export class ReceivedDatabase implements DatabaseReceiver {
 }
 
 /** Reads a `SnapshotSample` from a received snapshot. Returns undefined if the snapshot is unreadable. */
-export function sampleReceived(io: Io, path: string, revision: number): SnapshotSample | undefined {
+export function sampleReceivedSnapshot(io: Io, path: string, revision: number): SnapshotSample | undefined {
   let source: DatabaseFile | undefined;
   try {
     source = new DatabaseFile(databaseOfReceived(io, path), io);

@@ -60,9 +60,9 @@ export interface World {
    */
   restore(index: number, done: () => void): void;
   /** Samples the received snapshot at `index`, up to `revision`. Undefined if it is unreadable. */
-  sampleReceived?(index: number, revision: number): SnapshotSample | undefined;
+  sampleReceivedSnapshot?(index: number, revision: number): SnapshotSample | undefined;
   /** Whether the database of the snapshot at `index` is stored. */
-  hasReceived?(index: number): boolean;
+  hasReceivedSnapshot?(index: number): boolean;
   /** The key index that came with the values of the last `restore`, if any did. */
   loadIndex?(): SavedIndex | undefined;
   /** Reads old entries from the WAL files. Undefined for an in-memory member. */

@@ -3,8 +3,12 @@
  * object lasts for the whole process, while the member is stopped and started again.
  * `docs/internals/decisions/repair.md` explains the rules.
  *
- * Rule: a term or vote is written to `member/identity` before any message depends on it. Rule: the abstention is
- * durable before the log is replaced with one that lacks entries.
+ * Rule: a term or vote is written to `member/identity` before any message depends on it. Otherwise a member could vote,
+ * lose its log, and vote for another candidate in the same term.
+ *
+ * Rule: a member records that it abstains, which means that it does not vote, before its log is replaced with one that
+ * lacks entries. If it crashed between the two steps in the other order, it would restart as a voter with an empty log,
+ * and could help to elect a leader that lacks a committed entry.
  */
 
 import { check } from '../../base/check.js';
@@ -113,7 +117,7 @@ export class RepairDirectory {
     return this.#marker?.isPending === true && !this.#isLogElsewhere ? this.#marker : undefined;
   }
 
-  /** Whether the log is missing only because `--wal-dir` has changed, which is not damage. */
+  /** Whether the log is missing only because `--wal-dir` has changed. That is not damage, and must start no repair. */
   get #isLogElsewhere(): boolean {
     const { disk, logFolder, walDir } = this.options;
     return walDir !== this.#identity?.walDir && !walExists(disk, logFolder);
@@ -128,18 +132,22 @@ export class RepairDirectory {
   /** Reconciles the recovered WAL with the identity file. Returns the log with the later term and vote of the two. */
   onLogOpened(own: WalMetadata, recovered: RecoveredLog): RecoveredLog {
     const stored = this.#identity;
-    const isForeign = stored !== undefined && (stored.memberId !== own.memberId || stored.clusterId !== own.clusterId);
-    const isFresh = recovered.hardState === undefined && !this.abstains;
-    if (isForeign || isFresh || isFromBackup(recovered)) this.#reset();
+    const isOfOtherMember =
+      stored !== undefined && (stored.memberId !== own.memberId || stored.clusterId !== own.clusterId);
+    const isUnusedLog = recovered.hardState === undefined && !this.abstains;
+    const describesEarlierLog = isOfOtherMember || isUnusedLog || isFromBackup(recovered);
+    if (describesEarlierLog) this.#reset();
     const logged = recovered.hardState ?? { term: this.abstains ? 1 : 0, vote: noMember, commit: 0 };
     const hardState = { ...logged, ...laterVote(logged, this.#identity) };
     const { term, vote } = hardState;
-    // Without the identity file, values that predate the log are of unknown origin, so they count as a copy.
+    // This default applies only if the identity file is lost. A log that begins at a snapshot may have got its values
+    // from a peer. If we assumed otherwise, that peer's data would count twice in a comparison of hashes.
     const isCopy = recovered.snapshot.index > 0 && !isFromBackup(recovered) && this.options.wasEtcd !== true;
     this.#store({ members: [], isCopy, ...this.#identity, ...own, term, vote, walDir: this.options.walDir });
     const marker = this.#marker;
-    // Recorded damage that the files have not confirmed does not count as a repair.
-    const resumesRepair = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
+    // A marker may be left from damage that has since disappeared, as after an outage of the storage. The log has just
+    // opened, so resume the repair only if it had already changed something, or if it was for a differing hash.
+    const resumesRepair = marker !== undefined && (!hasChangedNothing(marker) || marker.cause === 'hash');
     if (resumesRepair && !this.progress.isActive) this.progress.start(marker, marker.beganAtMs, !this.abstains);
     if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#quarantineFolder });
     return term === 0 ? recovered : { ...recovered, hardState };
@@ -154,8 +162,8 @@ export class RepairDirectory {
 
   recordVote(term: number, vote: MemberId): void {
     const identity = this.#identity;
-    if (identity !== undefined && (identity.term !== term || identity.vote !== vote))
-      this.#store({ ...identity, term, vote });
+    if (identity === undefined) return;
+    if (identity.term !== term || identity.vote !== vote) this.#store({ ...identity, term, vote });
   }
 
   recordMembers(members: readonly Member[]): void {
@@ -164,7 +172,8 @@ export class RepairDirectory {
     if (identity !== undefined) this.#store({ ...identity, members, isCopy: identity.isCopy && members.length > 1 });
   }
 
-  recordCopy(isCopy: boolean): void {
+  /** Records whether the values came from a peer: see `StoredIdentity.isCopy`. */
+  recordIsCopy(isCopy: boolean): void {
     if (this.#identity !== undefined && this.#identity.isCopy !== isCopy) this.#store({ ...this.#identity, isCopy });
   }
 
@@ -187,7 +196,8 @@ export class RepairDirectory {
   /** Starts a repair of proven damage. Returns false if it has already started. */
   startRepair({ cause, path, error }: Damage): boolean {
     const { abstains = false, aside = 'none', beganAtMs = 0, isPending = false } = this.#marker ?? {};
-    if (isPending && this.progress.isActive && this.progress.status?.cause === cause) return false;
+    const isUnderWay = isPending && this.progress.isActive;
+    if (isUnderWay && this.progress.status?.cause === cause) return false;
     const marker = {
       cause,
       path,
@@ -221,27 +231,36 @@ export class RepairDirectory {
     if (isRedundant && this.#marker?.aside === 'none') clearQuarantine(this.options, true);
   }
 
+  /** Replaces the damaged files. Each step is recorded first, so that a crash at any point leaves a safe state. */
   replace({ log, losesEntries, isRedundant }: Replacement): void {
     const identity = this.#identity;
     check(identity !== undefined && this.#marker !== undefined, 'files are replaced only during a repair');
     const { aside } = this.#marker;
-    // Files written since this repair's first replacement hold only what the peers have sent.
+    // If this repair has replaced the files once already, the quarantine has the member's original data, and the current
+    // files hold only what the peers have sent. They need not be kept if a quorum still has all of it.
     const keepOld = aside !== 'done' || !isRedundant;
-    if (keepOld && (aside !== 'begun' || !isRedundant)) clearQuarantine(this.options, isRedundant);
+    // An interrupted attempt has moved some of the files, and the rest join them.
+    const resumesMove = aside === 'begun' && isRedundant;
+    if (keepOld && !resumesMove) clearQuarantine(this.options, isRedundant);
     this.#updateMarker({ abstains: this.abstains || losesEntries, aside: keepOld ? 'begun' : 'done' });
     if (this.#marker.cause === 'hash') this.#markDiffering();
-    if (log?.snapshot !== undefined) this.recordCopy(true);
+    // Set `isCopy` before a peer's data arrives, and clear it only after the old data is gone. A crash in between must
+    // not leave a copy that counts as independent.
+    if (log?.snapshot !== undefined) this.recordIsCopy(true);
     this.options.lockOutEtcd();
-    const hardState = log && { ...log.hardState, ...laterVote(log.hardState, identity) };
-    replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepOld);
-    if (log?.snapshot === undefined) this.recordCopy(false);
+    const newLog = log && { ...log, hardState: { ...log.hardState, ...laterVote(log.hardState, identity) } };
+    replaceFiles(this.options, identity, newLog, keepOld);
+    if (log?.snapshot === undefined) this.recordIsCopy(false);
     // After an interruption, it is unknown which files the first attempt moved.
     if (aside === 'none' && isRedundant) markRedundant(this.options);
     this.#updateMarker({ isPending: false, aside: 'done' });
     this.progress.update({ setAside: this.#quarantineFolder, votes: !this.abstains });
   }
 
-  /** Marks the quarantine as differing. Call it before moving files, so that a crash cannot leave them unmarked. */
+  /**
+   * Marks the quarantined files as differing from the majority's data, so that the operator is told to keep them. Call
+   * it before moving files, so that a crash cannot leave them unmarked.
+   */
   #markDiffering(): void {
     markDiffering(this.options);
     this.#hasDifferingFiles = true;
@@ -259,7 +278,7 @@ export class RepairDirectory {
 
   /** Ends the repair, once the member has caught up with a leader. */
   finish(): void {
-    const isCancelled = this.#marker !== undefined && isUnchanged(this.#marker);
+    const isCancelled = this.#marker !== undefined && hasChangedNothing(this.#marker);
     this.#end();
     if (isCancelled) this.progress.cancel();
     else this.progress.end();
@@ -306,8 +325,10 @@ export class RepairDirectory {
     const before = this.#identity;
     const identity = { ...fields, abstains: this.abstains };
     this.#identity = identity;
-    if (this.#hasIdentityFile ? before === undefined || differs(before, identity) : identity.members.length > 1)
-      this.#write(identity);
+    const needsWrite = this.#hasIdentityFile
+      ? before === undefined || differs(before, identity)
+      : identity.members.length > 1;
+    if (needsWrite) this.#write(identity);
   }
 
   #write(identity: StoredIdentity): void {
@@ -321,7 +342,8 @@ export class RepairDirectory {
 /** Throws if a repair has refetched only part of the data, so that no tool treats the directory as complete. */
 export function rejectIncomplete(disk: Disk, memberFolder: string): void {
   const marker = unfinishedRepair(disk, memberFolder, readIdentity(disk, memberFolder));
-  if (marker === undefined || !marker.abstains || marker.aside === 'none') return;
+  const hasDiscardedLog = marker?.abstains === true && marker.aside !== 'none';
+  if (!hasDiscardedLog) return;
   throw new Unservable(
     `${memberFolder} is in the middle of a repair, and lacks data that the member had`,
     `start the member among the others, or use another member; the files from before the repair are in ${quarantineIn(memberFolder)}, see docs/how-to/recovery.md`,
@@ -342,17 +364,19 @@ function unfinishedRepair(
   return { ...damage, beganAtMs: 0, isPending: true, abstains: abstains || identity === undefined, aside: 'begun' };
 }
 
-const isUnchanged = ({ isPending, abstains, aside }: RepairMarker): boolean =>
+/** Whether the repair has only been recorded so far: it has moved no file, and the member still votes. */
+const hasChangedNothing = ({ isPending, abstains, aside }: RepairMarker): boolean =>
   isPending && !abstains && aside === 'none';
 
 function laterVote(one: Vote, other: Vote | undefined): Vote {
-  const isOther = other !== undefined && (other.term > one.term || (other.term === one.term && one.vote === noMember));
-  const { term, vote } = isOther ? other : one;
+  const isOtherLater =
+    other !== undefined && (other.term > one.term || (other.term === one.term && one.vote === noMember));
+  const { term, vote } = isOtherLater ? other : one;
   return { term, vote };
 }
 
 function differs(one: StoredIdentity, other: StoredIdentity): boolean {
-  if (one.term !== other.term || one.vote !== other.vote || one.abstains !== other.abstains) return true;
+  const fields = ['term', 'vote', 'abstains', 'isCopy', 'walDir'] as const;
   const listed = ({ members }: StoredIdentity) => members.map(encodeMember).join();
-  return one.isCopy !== other.isCopy || one.walDir !== other.walDir || listed(one) !== listed(other);
+  return fields.some((field) => one[field] !== other[field]) || listed(one) !== listed(other);
 }

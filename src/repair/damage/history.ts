@@ -28,7 +28,14 @@ export type HistoryMark = {
 
 export type Conflict = { readonly error: string; readonly mark: HistoryMark };
 
-/** `unknown`: the peer is ahead, and has compacted everything that could be compared. */
+/**
+ * Whether a peer's history contains the one that a `HistoryMark` describes.
+ *
+ * - `same`: it does.
+ * - `conflict`: it does not, and never will.
+ * - `behind`: the peer cannot tell until it has caught up.
+ * - `unknown`: the peer is ahead, and has compacted everything that could be compared.
+ */
 export const historyMatches = ['same', 'conflict', 'behind', 'unknown'] as const;
 export type HistoryMatch = (typeof historyMatches)[number];
 
@@ -46,7 +53,10 @@ export interface LocalHistory {
 
 export const valueSumOf = (value: Bytes | undefined): number => (value === undefined ? 0 : crc32c(value) >>> 0);
 
-/** False for membership changes (each founder writes its own initial ones) and for emptied v2 requests. */
+/**
+ * Whether an entry has the same bytes on all members with one history. Membership changes do not, because each founder
+ * writes its own initial ones. Nor do the v2 requests that a migration has emptied.
+ */
 const isComparable = (entry: Entry | undefined): entry is Entry =>
   entry?.type === entryType.normal && entry.data.length > 0;
 
@@ -72,10 +82,15 @@ export function historyMarkOf({ log, term: currentTerm, store }: LocalHistory, d
   const index = log.committed;
   const valueSum = valueSumOf(store?.valueAt(store.revision));
   const found = lastRequestOf(index, (at) => entryAt(log, at));
-  // After a restart just behind a snapshot, only the last value is left to compare, and the leader may have compacted it.
+  // A member that restarts just after its snapshot has no request in its log. Only its last value would be left to
+  // compare, and if the leader had compacted that, the member would follow another history. So fall back on the last
+  // request before the snapshot, which was noted at startup.
   const start = log.firstIndex() - 1;
-  const isDroppedLast = found.entryIndex === 0 && dropped?.snapshotIndex === start && index - start < scanEntriesMax;
-  const request = isDroppedLast ? { entryIndex: dropped.entryIndex, entrySum: dropped.entrySum } : found;
+  const hasNoRequestSinceSnapshot = found.entryIndex === 0 && index - start < scanEntriesMax;
+  const request =
+    hasNoRequestSinceSnapshot && dropped?.snapshotIndex === start
+      ? { entryIndex: dropped.entryIndex, entrySum: dropped.entrySum }
+      : found;
   return { index, term: log.termOrZero(index), ...request, revision: store?.revision ?? 0, valueSum, currentTerm };
 }
 
@@ -108,30 +123,46 @@ export function findContradiction(message: Message, log: CommittedLog): number |
   for (const entry of message.entries) {
     if (entry.index > log.committed) break;
     const own = entryAt(log, entry.index);
-    const isOtherType = entry.type !== entryType.normal;
-    const differs = isComparable(own) && (isOtherType || (isComparable(entry) && !equalBytes(own.data, entry.data)));
-    if (differs || contradicts(log, entry.index, entry.term)) return entry.index;
+    if (contentDiffers(own, entry) || contradicts(log, entry.index, entry.term)) return entry.index;
   }
   return undefined;
 }
 
-/** Checks whether this member's history contains that of a peer. */
+function contentDiffers(own: Entry | undefined, leaders: Entry): boolean {
+  if (!isComparable(own)) return false;
+  if (leaders.type !== entryType.normal) return true;
+  return isComparable(leaders) && !equalBytes(own.data, leaders.data);
+}
+
+/**
+ * Checks whether this member's history contains that of a peer. It compares the peer's last request if the log still
+ * has that entry, and otherwise the peer's last value.
+ */
 export function compareHistory(mark: HistoryMark, { log, term, isLeader, store }: LocalHistory): HistoryMatch {
   const { index } = mark;
   if (contradicts(log, index, mark.term)) return 'conflict';
-  const mustHave = isLeader && term >= mark.currentTerm;
-  const ifMissing = mustHave || index <= log.committed ? 'conflict' : 'behind';
+  // By Raft's Leader Completeness, a leader has every entry that was committed in its own or an earlier term. Any other
+  // member may lack such an entry only because it lags.
+  const mustHaveAllEntries = isLeader && term >= mark.currentTerm;
+  const ifMissing = mustHaveAllEntries || index <= log.committed ? 'conflict' : 'behind';
   const differ = (one: number, other: number) => one !== 0 && other !== 0 && one !== other;
   const [entryTerm, entrySum] = [log.termOrZero(index), entrySumOf(entryAt(log, mark.entryIndex))];
-  if (index > log.lastIndex() || differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum)) return ifMissing;
+  const hasOtherEntry = differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum);
+  if (index > log.lastIndex() || hasOtherEntry) return ifMissing;
   // The entry contains a request ID, which is unique to this history.
   if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
-  if (store === undefined || store.applied < index) return mustHave ? 'behind' : 'unknown';
-  const isCurrent = mustHave && log.termOrZero(store.applied) === term;
-  // A peer that lost its catalog may report a revision that is ahead of its index.
+  if (store === undefined || store.applied < index) return mustHaveAllEntries ? 'behind' : 'unknown';
+  const isUpToDateLeader = mustHaveAllEntries && log.termOrZero(store.applied) === term;
+  // A peer that has lost its catalog reports the commit index in its log, which is stored late, and the newest revision
+  // in its value files. That revision may come from a later entry, which this member has yet to apply.
   if (store.revision < mark.revision && store.applied < log.committed) return 'behind';
   const valueSum = mark.valueSum === 0 ? 0 : valueSumOf(store.valueAt(mark.revision));
-  // Either member may be corrupt. Report a conflict only as the current leader, which could overwrite the peer.
-  if (store.revision < mark.revision || differ(valueSum, mark.valueSum)) return isCurrent ? 'conflict' : 'behind';
-  return valueSum !== 0 || (mark.valueSum === 0 && entryTerm !== 0 && entryTerm === mark.term) ? 'same' : 'unknown';
+  // Differing values do not prove that the histories differ, because either member may be corrupt. Report a conflict
+  // only as an up-to-date leader, because that is the member whose snapshot would overwrite the peer's data.
+  if (store.revision < mark.revision || differ(valueSum, mark.valueSum))
+    return isUpToDateLeader ? 'conflict' : 'behind';
+  if (valueSum !== 0) return 'same';
+  // Equal terms are weak evidence, so they count only if the peer has no value to compare.
+  const hasSameTerm = entryTerm !== 0 && entryTerm === mark.term;
+  return mark.valueSum === 0 && hasSameTerm ? 'same' : 'unknown';
 }

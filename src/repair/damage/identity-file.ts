@@ -24,8 +24,14 @@ export interface StoredIdentity {
   readonly clusterId: ClusterId;
   readonly term: number;
   readonly vote: MemberId;
+  /** The member may have lost entries that it acknowledged, so it does not vote until it has caught up. */
   readonly abstains: boolean;
-  /** The values came from a peer's database, and no hash check against independent members has confirmed them. */
+  /**
+   * The values came from a peer's database, and no hash check against independent members has confirmed them.
+   *
+   * A copy's hash is no independent evidence. If member A has a wrong value and sends its database to B, the two agree,
+   * and would outvote C, which has the right value.
+   */
   readonly isCopy: boolean;
   /** Empty if the second part of the file is damaged. */
   readonly members: readonly Member[];
@@ -43,7 +49,8 @@ export function readIdentity(disk: Disk, memberFolder: string): StoredIdentity |
 export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
   const head = decodeLine(bytes.subarray(0, sectorBytes));
   const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(stringField(head, name)));
-  if (memberId === undefined || clusterId === undefined || vote === undefined) return undefined;
+  const hasAllIds = memberId !== undefined && clusterId !== undefined && vote !== undefined;
+  if (!hasAllIds) return undefined;
   // An invalid term must not default to 0, or the member could vote twice.
   if (countField(head, 'term') !== fieldOf(head, 'term')) return undefined;
   const rest = decodeLine(bytes.subarray(sectorBytes));
@@ -69,8 +76,9 @@ export function encodeIdentity(identity: StoredIdentity): Bytes {
 }
 
 /**
- * Writes the file durably. If that fails, for example on a full disk, it removes the file and returns the error,
- * because a stale vote is worse than none.
+ * Writes the file durably. If that fails, for example on a full disk, it removes the file and returns the error. If a
+ * stale file stayed and the log were damaged later, the repair would restore an old term, and the member could vote
+ * twice.
  */
 export function writeIdentity(disk: Disk, memberFolder: string, identity: StoredIdentity): DiskFailure | undefined {
   const path = identityFileIn(memberFolder);

@@ -18,7 +18,10 @@ export type RepairMarker = Damage & {
   readonly isPending: boolean;
   /** The member must not vote. Also stored in `member/identity`, in case one of the two files is lost. */
   readonly abstains: boolean;
-  /** How far this repair has quarantined files. With `none`, any quarantined files belong to an earlier repair. */
+  /**
+   * How far this repair has set the damaged files aside, in the quarantine. With `none`, any files there belong to an
+   * earlier repair.
+   */
   readonly aside: (typeof quarantineStages)[number];
 };
 

@@ -60,7 +60,8 @@ export class RepairProgress {
 
   /** Sets the phase and its detail, and logs them if they have changed. */
   advance(phase: RepairPhase, detail: string): void {
-    if (this.status === undefined || (this.status.phase === phase && this.status.detail === detail)) return;
+    if (this.status === undefined) return;
+    if (this.status.phase === phase && this.status.detail === detail) return;
     this.update({ phase, detail });
     this.#log.info('repair in progress', { phase, detail });
   }

@@ -110,7 +110,8 @@ export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: New
     disk.syncDirectoryNow(parentOf(folder));
   }
   const received = log?.snapshot && snapDbName(log.snapshot.metadata.index);
-  const isOld = (name: string) => name !== received && !preservedNames.includes(name) && !name.startsWith('tmp');
+  const isPreserved = (name: string) => preservedNames.includes(name) || name.startsWith('tmp');
+  const isOld = (name: string) => name !== received && !isPreserved(name);
   removeOrQuarantine(snapFolder, (disk.list(snapFolder) ?? []).filter(isOld), 'snap');
   if (log === undefined) return;
   if (log.snapshot !== undefined) writeSnapFile(files, log.snapshot);

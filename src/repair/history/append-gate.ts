@@ -1,10 +1,18 @@
 /**
- * Holds a leader's appends and read confirmations until its history has been compared with this member's. Raft compares
- * only terms and indexes, so it would add another history's entries to this member's, and then serve the mixture.
+ * Holds a leader's appends and read confirmations until its history has been compared with this member's.
  *
- * Contract: after `close`, nothing passes until the leader has responded to the history check, or has shown the last
- * request that this member has committed. It is asked for that request if it runs etcd, or does not respond in time.
- * That needs only Raft's messages, so it works wherever replication does. If the log has no request, the gate opens then.
+ * Raft compares only terms and indexes. If empty members bootstrap the cluster a second time, their log can have the
+ * same term at the same index as ours, with other requests before it. Raft would append their entries to ours, and this
+ * member would serve the mixture.
+ *
+ * After `close`, the gate opens in one of two ways:
+ *
+ * - The leader responds to the history check.
+ * - The leader runs etcd, or does not respond in time. The gate then rejects appends until one includes the last
+ *   request that this member has committed, so that the two can be compared. That needs only Raft's messages, so it
+ *   works wherever replication does.
+ *
+ * In the second case, a member whose log has no request has nothing to compare, and opens the gate at once.
  */
 import type { MemberId } from '../../base/ids.js';
 import { newMessage } from '../../raft/message.js';
@@ -31,7 +39,7 @@ export class AppendGate {
   /** The index of the last committed request, or 0 if the log has none. */
   #wantedIndex = 0;
   /** True if the leader cannot compare histories, so that its append must include that request. */
-  #isAsking = false;
+  #requiresWantedEntry = false;
 
   constructor(deps: AppendGateDeps) {
     this.#deps = deps;
@@ -46,7 +54,7 @@ export class AppendGate {
     if (this.#held === undefined) this.#closedTicks = this.#reportedTicks = 0;
     this.#held = new Map();
     this.#wantedIndex = wantedIndex;
-    this.#isAsking = false;
+    this.#requiresWantedEntry = false;
   }
 
   open(): void {
@@ -57,9 +65,9 @@ export class AppendGate {
 
   /** Makes the leader send its own entry for comparison. */
   askForEntry(): void {
-    if (this.#held === undefined || this.#isAsking) return;
+    if (this.#held === undefined || this.#requiresWantedEntry) return;
     if (this.#wantedIndex === 0) return this.open();
-    this.#isAsking = true;
+    this.#requiresWantedEntry = true;
     const append = this.#held.get(messageType.app);
     if (append !== undefined && this.admits(append)) this.#deps.deliver(append);
   }
@@ -70,20 +78,25 @@ export class AppendGate {
     const { type, commit, snapshot } = message;
     if (type === messageType.heartbeat) {
       // A leader announces a commit index only to a follower that has accepted its appends, which had to pass here.
-      if (this.#isAsking && commit > 0) this.open();
+      if (this.#requiresWantedEntry && commit > 0) this.open();
       return true;
     }
-    // Raft would respond to an older snapshot or append with its commit index, which the leader takes as a match.
+    // Drop a snapshot that ends before the wanted entry. Raft would respond with its own commit index, and the leader
+    // would take that as proof that the logs match up to there. The same goes for an append that ends too early.
     if (type === messageType.snap) return (snapshot?.metadata.index ?? 0) >= this.#wantedIndex;
-    if (type === messageType.app && this.#isAsking) {
+    if (type === messageType.app && this.#requiresWantedEntry) {
       this.#held.delete(type);
-      return this.#opensWith(message);
+      return this.#admitsAppend(message);
     }
     this.#held.set(type, message);
     return false;
   }
 
-  #opensWith({ from, to, term, index, entries }: Message): boolean {
+  /**
+   * Opens the gate if the append includes the wanted entry. If it starts after that entry, rejects it with a hint that
+   * makes the leader go back. If it ends before that entry, as one that is cut at 1 MB may, it gets no response.
+   */
+  #admitsAppend({ from, to, term, index, entries }: Message): boolean {
     const wanted = this.#wantedIndex;
     if (index >= wanted) {
       const response = newMessage(messageType.appResp, from);

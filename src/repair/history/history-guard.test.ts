@@ -46,7 +46,7 @@ function guarded() {
     boundary: { run: (act) => act() },
     onConflict: () => void outcomes.push('conflict'),
     log: { warn: () => outcomes.push('warned') } as never,
-    directory: { recordCopy() {} } as never,
+    directory: { recordIsCopy() {} } as never,
     hadHashMismatch: () => false,
   });
   assembled.inbox.received = (message) => {

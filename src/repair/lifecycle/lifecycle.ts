@@ -47,7 +47,10 @@ interface UnprovenDamage {
 }
 
 interface RunningState {
-  /** Confirmed damage that no request has hit yet. The repair waits until the quorum can spare this member. */
+  /**
+   * Damage that is confirmed, but that no request has run into yet. The repair waits until the quorum can spare this
+   * member. `deferrals` counts how often the member went back to serving, because no peer could help.
+   */
   readonly latent?: { readonly damage: Damage; readonly deferrals: number; readonly notBeforeMs: number } | undefined;
   readonly unproven?: UnprovenDamage | undefined;
 }
@@ -229,7 +232,8 @@ export function transition(from: Lifecycle, event: LifecycleEvent, inputs: Lifec
 
 /** Whether to discard the data and rejoin. Never after serving, because a removal is then deliberate. */
 function isReplaced(from: StartingState, event: LifecycleEvent, { replaces, hasServed }: LifecycleInputs): boolean {
-  if (replaces === undefined || hasServed === true || from.isPublished === true) return false;
+  const hasJoinedCluster = hasServed === true || from.isPublished === true;
+  if (replaces === undefined || hasJoinedCluster) return false;
   if (event.kind === 'end') return event.reason.kind === 'removed' && replaces === 'lostOrRemoved';
   return event.kind === 'foreignLog';
 }
@@ -258,7 +262,8 @@ function whileRunning(
     // A member without peers cannot be repaired, but it can survive a transient read error.
     const canRecover = canRepair(inputs) || (inputs.isEnabled && damage.isReadError === true);
     if (!canRecover) return toStopping({ kind: 'damaged', damage }, halt, close);
-    // A failed read must not clear a suspected hash mismatch.
+    // Keep the cause `hash`. If a read error replaced it, the files would be found intact, and the member would start
+    // again as if its hash had never differed.
     const cause = from.state === 'starting' && from.isSuspect === true ? 'hash' : damage.cause;
     return toHalted({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: from.unproven });
   }
@@ -268,7 +273,8 @@ function whileRunning(
     return [{ ...from, latent: { deferrals: 0, notBeforeMs: 0, ...from.latent, damage: event.damage } }];
   if (event.kind !== 'entriesLost' || !canRepair(inputs)) return undefined;
   const abstain = { do: 'abstain', damage: event.damage } as const;
-  // Only an entry that is proposed after the loss can end the abstention.
+  // The abstention ends when the member applies its own publish entry, which must follow every entry that was lost. If
+  // the member has published already, it must start again in order to propose a new one.
   if (from.state === 'starting' && from.isPublished !== true) return [from, abstain];
   return [{ state: 'starting', latent: from.latent }, halt, abstain, close, open];
 }
@@ -278,14 +284,16 @@ function whileStarting(from: StartingState, { kind }: LifecycleEvent, inputs: Li
   const isPublished = from.isPublished === true || kind === 'published';
   if (from.isSuspect === true && kind !== 'hashMatched') return [{ ...from, isPublished }];
   if (!isPublished) return from.isSuspect === true ? [{ ...from, isSuspect: false }, { do: 'vote' }] : [from];
-  const promote =
-    replaces !== undefined && hasServed !== true && readReplica !== true ? [{ do: 'promote' } as const] : [];
+  // A replacement joins as a learner, and asks to become a voter once it has caught up. A read replica stays a learner.
+  const mayBeNewReplacement = replaces !== undefined && hasServed !== true;
+  const promote = mayBeNewReplacement && readReplica !== true ? [{ do: 'promote' } as const] : [];
   return [{ state: 'serving', latent: from.latent, unproven: from.unproven }, { do: 'serve' }, ...promote];
 }
 
 function whileServing(from: ServingState, { kind }: LifecycleEvent, inputs: LifecycleInputs): Transition {
   const { damage, deferrals, notBeforeMs = 0 } = from.latent ?? {};
-  if (damage === undefined || inputs.nowMs < notBeforeMs || !canRepair(inputs)) return [from];
+  const isRepairDue = damage !== undefined && inputs.nowMs >= notBeforeMs;
+  if (!isRepairDue || !canRepair(inputs)) return [from];
   if (kind === 'tick') return [from, { do: 'checkSafeToHalt' }];
   if (kind !== 'safeToHalt') return [from];
   // Require one more read after the halt, because the earlier reads ran while the member was serving.
@@ -297,7 +305,8 @@ function whileHalted(from: HaltedState, event: LifecycleEvent, inputs: Lifecycle
   if (event.kind === 'examined')
     return event.damage === undefined ? foundIntact(from, inputs) : foundDamaged(from, event.damage, inputs);
   const { due, damage, unproven } = from;
-  if (event.kind !== 'tick' || due === undefined || inputs.nowMs < due.atMs) return [from];
+  const isStepDue = due !== undefined && inputs.nowMs >= due.atMs;
+  if (event.kind !== 'tick' || !isStepDue) return [from];
   if (due.step === 'open') return [{ state: 'starting', unproven }, close, open];
   return [
     { ...from, due: undefined },
@@ -321,11 +330,14 @@ function foundDamaged(from: HaltedState, found: Damage, inputs: LifecycleInputs)
   const { nowMs } = inputs;
   const before = from.proof?.cause === found.cause ? from.proof : { cause: found.cause, reads: 0, sinceMs: nowMs };
   const proof = { ...before, reads: before.reads + 1 };
-  if (proof.reads < confirmingReads || (found.isReadError === true && nowMs - proof.sinceMs < readErrorGraceMs))
+  // A short outage of shared storage fails the reads of every member at once, although no file is damaged.
+  const mayBeOutage = found.isReadError === true && nowMs - proof.sinceMs < readErrorGraceMs;
+  if (proof.reads < confirmingReads || mayBeOutage)
     return [{ ...from, proof, due: { step: 'examine', atMs: nowMs + pauseMsOf(inputs) } }];
   const damage = from.damage.cause === 'hash' || from.damage.cause === found.cause ? from.damage : found;
   // No peer can help yet, so defer the repair and serve the undamaged data, as a member without auto-repair would.
-  if (from.retries > 0 && from.mayOpen && damage.cause === 'values') {
+  const canServeUndamagedData = from.mayOpen && damage.cause === 'values';
+  if (from.retries > 0 && canServeUndamagedData) {
     const { deferrals = 0 } = from;
     const notBeforeMs = nowMs + exponentialMs(deferralMs, deferrals, deferralMsMax);
     return [{ state: 'starting', latent: { damage, deferrals: deferrals + 1, notBeforeMs } }, close, open];
@@ -344,8 +356,10 @@ function toRebuilding({ damage, mayOpen, retries, deferrals }: DamagedState, inp
 
 function whileRebuilding(from: RebuildingState, { kind }: LifecycleEvent, { nowMs }: LifecycleInputs): Transition {
   if (kind === 'rebuilt') return [{ state: 'starting' }, close, open];
-  if (kind !== 'disproven' && (kind !== 'repairBlocked' || nowMs < from.retryAtMs)) return [from];
-  // The storage may have come back, or an operator may have fixed the files.
+  const hasWaitedLongEnough = kind === 'repairBlocked' && nowMs >= from.retryAtMs;
+  if (kind !== 'disproven' && !hasWaitedLongEnough) return [from];
+  // Read the files again, because the storage may have come back, or an operator may have fixed them. The damage was
+  // proven before, so one more bad read is enough to go on with the repair.
   const { damage, mayOpen, deferrals } = from;
   const retries = kind === 'disproven' ? 0 : from.retries + 1;
   const proof = { cause: damage.cause, reads: confirmingReads, sinceMs: nowMs - readErrorGraceMs };

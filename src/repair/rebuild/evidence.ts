@@ -25,7 +25,9 @@ export function gatherHashes(
     const state = survey.get(id)?.state;
     return state?.kind === 'intact' && state.revision > 0 ? [{ id, ...state }] : [];
   });
-  // Find peers that created fewer revisions from the same entries. A hash at the lowest revision would miss that.
+  // A peer that has applied at least as many entries as another, but has a lower revision, has missed a write. The
+  // hashes are compared at the lowest revision, where the two may still agree. So such a peer's hash is made negative
+  // below, which keeps it from matching those of the others.
   const diverged = known.filter((one) =>
     known.some((other) => one.applied >= other.applied && one.revision < other.revision),
   );
@@ -46,7 +48,8 @@ export function gatherHashes(
     const [lowest, target] = [lowestOf(newest), lowestOf(ofVoters.length > 0 ? ofVoters : newest)];
     if (new Set(newest.map(({ revision }) => revision)).size <= 1) return finish(newest);
     if (lowest === target) return fetchAt(target, finish);
-    // Hash at the voters' revision too, because a lagging learner's revision would hide their later divergence.
+    // A learner lags behind the voters. If we hashed only at its revision, a wrong value that a voter stored later
+    // would pass the comparison, and could be copied. So hash at the voters' revision too.
     fetchAt(lowest, (early) => fetchAt(target, (late) => finish(addLaggingLearners(early, late, isLearner))));
   });
 }
@@ -56,7 +59,11 @@ type PeerHashAt = { readonly id: MemberId; readonly revision: number; readonly h
 const lowestOf = (hashes: readonly PeerHashAt[]): number =>
   Math.max(1, Math.min(...hashes.map(({ revision }) => revision)));
 
-/** Adds lagging learners to `late`, each with the late hash of the peers it matched early, if those peers agree. */
+/**
+ * Gives each lagging learner a hash for the comparison at the voters' revision. `early` has the hashes at the learner's
+ * revision, and `late` those at the voters'. A learner takes the late hash of the peers that it matched early. If those
+ * peers have diverged since, it gets none, because it cannot say which of them is right.
+ */
 export function addLaggingLearners(
   early: readonly PeerHashAt[],
   late: readonly PeerHashAt[],
@@ -88,14 +95,17 @@ export function gatherAgreement(
     if (from === undefined || last === undefined) return done(differs && newest !== 'forked' ? 'differs' : newest);
     fetch(id, { from, to: successorOf(last) }, (reply) => {
       const end = reply?.isComplete === true ? last : reply?.rows.at(-1);
-      if (!reply?.revision || end === undefined || compareRevisions(end, from) < 0)
-        return done(differs ? 'differs' : 'unresponsive');
+      const coversAnyRow = end !== undefined && compareRevisions(end, from) >= 0;
+      // A peer reports revision 0 if its server does not run.
+      if (!reply?.revision || !coversAnyRow) return done(differs ? 'differs' : 'unresponsive');
       const theirs = new Map(reply.rows.map((row) => [`${row.main}.${row.sub}`, row]));
       const covered = rows.filter((row) => compareRevisions(row, end) <= 0);
       for (const { main, sub, isTombstone, value } of covered) {
         const other = theirs.get(`${main}.${sub}`);
-        const mayBeDropped = main <= reply.compacted && reply.compacted > values.compacted;
-        if (other === undefined && (mayBeDropped || main > reply.revision)) continue;
+        // A missing row is no difference if the peer has compacted further than this member, or has yet to write it.
+        const mayBeCompacted = main <= reply.compacted && reply.compacted > values.compacted;
+        const mayBeMissing = mayBeCompacted || main > reply.revision;
+        if (other === undefined && mayBeMissing) continue;
         const isEqual = other?.isTombstone === isTombstone && equalBytes(other.value, value);
         differs ||= !isEqual;
         if (other !== undefined) newest = isEqual ? 'agrees' : 'forked';

@@ -89,8 +89,11 @@ export function markOfFiles(
 ): Omit<HistoryMark, 'currentTerm'> {
   const index = Math.max(applied, wal?.hardState.commit ?? 0, wal?.snapshot.index ?? 0);
   const entryAt = (at: number) => wal?.entries[at - wal.snapshot.index - 1];
-  // The log records its commit index late. Without a catalog, only the values show whether later entries were applied.
-  const mayEndLater = applied === 0 && newest !== undefined && entryAt(index + 1) !== undefined;
+  // The log records its commit index late, so without a catalog, entries after `index` may have been applied too. A peer
+  // whose history forks among those would still match the request at `index`. Name no request then, so that the peer
+  // compares the newest value instead.
+  const hasValuesWithoutCatalog = applied === 0 && newest !== undefined;
+  const mayEndLater = hasValuesWithoutCatalog && entryAt(index + 1) !== undefined;
   return {
     index,
     term: (index === wal?.snapshot.index ? wal.snapshot : entryAt(index))?.term ?? 0,

@@ -1,6 +1,8 @@
 /**
- * Decides what a member with proven damage does next, from the evidence that it has gathered so far. It prefers to keep
- * as much of its own data as possible, because a copy does not count as independent in hash checks.
+ * Decides what a member with proven damage does next, from the evidence that it has gathered so far.
+ *
+ * A member that takes a peer's database becomes a copy: it shares any error in that peer's data, so its hash no longer
+ * counts as independent. The plan therefore keeps as much of the member's own data as possible.
  *
  * Rule: a peer's data is accepted only if a quorum of independent voters has it, or if it matches all of this member's
  * readable data. An unresponsive peer is never evidence.
@@ -72,8 +74,8 @@ function peersOf({ own, members, survey }: PlanInputs): Peer[] {
   const peers = members
     .filter(({ id }) => id !== own)
     .map((member): Peer => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'unresponsive' } }) }));
-  const canHelp = ({ state, history, isCopy, lacksV2, hasLatentDamage }: Peer) =>
-    state.kind === 'intact' && history !== 'behind' && !isCopy && !lacksV2 && !hasLatentDamage;
+  const hasCompleteOwnData = ({ isCopy, lacksV2, hasLatentDamage }: Peer) => !isCopy && !lacksV2 && !hasLatentDamage;
+  const canHelp = (peer: Peer) => peer.state.kind === 'intact' && peer.history !== 'behind' && hasCompleteOwnData(peer);
   const isEnough = voterCount(peers.filter(canHelp)) >= quorumOf(voterCount(members));
   return isEnough ? peers.filter(({ isLearner }) => !isLearner) : peers;
 }
@@ -86,8 +88,10 @@ export function planRepair(inputs: PlanInputs): RepairPlan {
   if (logStartIndex === undefined) return planStartOver(inputs, peers);
   const offering = peers.filter(({ offersRevisions }) => offersRevisions);
   const fullPlan = planValues(inputs, peers, logStartIndex);
-  const hasBlocks = damagedBlockCount > 0 && !hashDiffers && hasTriedBlocks !== true && offering.length > 0;
-  const rewrites = hasBlocks && (damagedBlockCount <= rewriteBlocksMax || fullPlan.kind === 'wait');
+  const isLimitedToBlocks = damagedBlockCount > 0 && !hashDiffers;
+  const canTryBlocks = hasTriedBlocks !== true && offering.length > 0;
+  const prefersBlocks = damagedBlockCount <= rewriteBlocksMax || fullPlan.kind === 'wait';
+  const rewrites = isLimitedToBlocks && canTryBlocks && prefersBlocks;
   return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : fullPlan;
 }
 
@@ -103,7 +107,9 @@ function checkHistory(
   const peerWith = (result: HistoryMatch) => peers.find(({ history }) => history === result);
   const [conflicting, unknown] = [peerWith('conflict'), peerWith('unknown')];
   if (conflicting !== undefined) return conflict(conflicting);
-  if (unknown === undefined || peerWith('same') !== undefined || hashDiffers) return undefined;
+  const isUndecided = unknown !== undefined && peerWith('same') === undefined;
+  // After a hash mismatch, this member's revisions are expected to differ, so comparing them would prove nothing.
+  if (!isUndecided || hashDiffers) return undefined;
   // The peers have compacted this member's last entries, so compare recent revisions instead.
   const offering = peers.filter((peer) => isRunning(peer) && peer.offersRevisions);
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
@@ -111,6 +117,7 @@ function checkHistory(
   return voterCount(forked) >= quorumOf(voterCount(members)) ? conflict(unknown) : undefined;
 }
 
+/** Plans the repair of damaged values. The log is intact, so a source must have applied it up to where it begins. */
 function planValues(inputs: PlanInputs, peers: readonly Peer[], logStartIndex: number): RepairPlan {
   const { hashDiffers } = inputs;
   const mayReplay = logStartIndex === 0 && !hashDiffers;
@@ -135,6 +142,10 @@ function planValues(inputs: PlanInputs, peers: readonly Peer[], logStartIndex: n
   return { kind: 'fetch', sources, isRedundant: verified.isRedundant };
 }
 
+/**
+ * Plans a restart with an empty log, which only a leader can fill again. So it waits until the others can elect one
+ * without this member, and until that leader's data is verified.
+ */
 function planStartOver(inputs: PlanInputs, peers: readonly Peer[]): RepairPlan {
   const voters = voterCount(inputs.members);
   const quorum = quorumOf(voters);
@@ -161,10 +172,9 @@ function verifyPeers(inputs: PlanInputs, peers: readonly Peer[]): Verified | Rep
   const running = peers.filter(isRunning);
   if (hashes === undefined && running.length > 1) return { kind: 'compareHashes', peers: idsOf(running) };
   const hashOf = (peer: Peer) => (running.length === 1 ? 0 : hashes?.get(peer.id));
-  // A hash covers only what its member has applied.
-  const current = running.filter(
-    ({ state, history }) => history !== 'behind' && (state.kind !== 'intact' || state.applied >= applied),
-  );
+  // A hash covers only what its member has applied, so a lagging peer cannot confirm this member's newest data.
+  const hasAppliedEnough = ({ state }: Peer) => state.kind !== 'intact' || state.applied >= applied;
+  const current = running.filter((peer) => peer.history !== 'behind' && hasAppliedEnough(peer));
   const result = compareHashes(
     members.map(({ id, isLearner }) => {
       const peer = current.find((each) => each.id === id);
@@ -174,10 +184,11 @@ function verifyPeers(inputs: PlanInputs, peers: readonly Peer[]): Verified | Rep
   const isRedundant = !hashDiffers && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
   if (result.kind !== 'majority') return verifyByOwnData(inputs, peers, hashOf);
   const majority = current.filter((peer) => hashOf(peer) === result.hash);
-  // A hash mismatch means that an independent quorum already confirmed the peers' data. Do not require that again:
-  // peers that have installed a snapshot since count as copies for as long as this member is halted.
-  const wasVerified =
-    hashDiffers && majority.length === peers.length && majority.some(({ isCopy, isLearner }) => !isCopy && !isLearner);
+  // After a hash mismatch, a quorum of independent voters has already confirmed the peers' data. One of them may have
+  // installed a snapshot since, and so become a copy. It stays one while this member is halted, so waiting for another
+  // such quorum would block the repair forever. It is enough that all peers agree, and that one is independent.
+  const isIndependentVoter = ({ isCopy, isLearner }: Peer) => !isCopy && !isLearner;
+  const wasVerified = hashDiffers && majority.length === peers.length && majority.some(isIndependentVoter);
   if (result.isConfirmed || wasVerified) return { kind: 'verified', peers: majority, isRedundant };
   return verifyByOwnData(inputs, peers, hashOf);
 }
@@ -189,11 +200,16 @@ function verifyByOwnData(
   hashOf: (peer: Peer) => number | undefined,
 ): Verified | RepairPlan {
   // A learner that has missed a compaction cannot be compared, and may never catch up, so it counts as stopped.
-  const running = peers.filter((peer) => isRunning(peer) && !(peer.isLearner && hashOf(peer) === undefined));
+  const isLearnerWithoutHash = (peer: Peer) => peer.isLearner && hashOf(peer) === undefined;
+  const running = peers.filter((peer) => isRunning(peer) && !isLearnerWithoutHash(peer));
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
   // With a leader, the peers soon have the same compaction, and their hashes can be compared.
-  const isUncompared = running.some(isLeader) && running.some((peer) => hashOf(peer) === undefined);
-  if (hashDiffers || offering.length === 0 || isUncompared || running.some(({ isCorrupt }) => isCorrupt))
+  const expectsMoreHashes = running.some(isLeader) && running.some((peer) => hashOf(peer) === undefined);
+  const canCompareRevisions = !hashDiffers && offering.length > 0;
+  // A CORRUPT alarm says that some member's data is wrong. A comparison of revisions cannot rule out that it is the
+  // source's, because a key that the source has lost looks like one that it has deleted and compacted.
+  const hasCorruptAlarm = running.some(({ isCorrupt }) => isCorrupt);
+  if (!canCompareRevisions || expectsMoreHashes || hasCorruptAlarm)
     return wait('waiting for a quorum of members whose data agrees');
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
   const unrefuted = running.filter(({ id }) => agreements.get(id) !== 'differs' && agreements.get(id) !== 'forked');
@@ -203,13 +219,15 @@ function verifyByOwnData(
   const peersWith = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
   const isProven = peersWith('agrees').length > 0;
   // With no revisions in common, accept the peers' data anyway, unless an unresponsive voter may have other data.
+  const mayHaveOtherData = ({ state, mayBeIntact }: Peer) => state.kind === 'unresponsive' || mayBeIntact === true;
   const isOnlyData =
     unrefuted.every((peer) => hashOf(peer) !== undefined) &&
-    peers.every(({ state, isLearner, mayBeIntact }) => isLearner || (state.kind !== 'unresponsive' && !mayBeIntact));
+    !peers.some((peer) => !peer.isLearner && mayHaveOtherData(peer));
   const accepted = peersWith(isProven || !isOnlyData ? 'agrees' : 'disjoint');
   if (accepted.length === 0) return wait('waiting for a quorum of members whose data agrees');
-  const isLike = (peer: Peer) => hashOf(peer) !== undefined && accepted.some((each) => hashOf(each) === hashOf(peer));
-  const verified = unrefuted.filter((peer) => accepted.includes(peer) || isLike(peer));
+  const hasAcceptedHash = (peer: Peer) =>
+    hashOf(peer) !== undefined && accepted.some((each) => hashOf(each) === hashOf(peer));
+  const verified = unrefuted.filter((peer) => accepted.includes(peer) || hasAcceptedHash(peer));
   return { kind: 'verified', peers: verified, isRedundant: false };
 }
 

@@ -92,7 +92,8 @@ export class Rebuild {
 
   /** Handles the snapshot message (with term 0) that announces a requested database. Ignores all other messages. */
   received({ type, term, from, snapshot }: Message): void {
-    if (type !== messageType.snap || term !== 0 || snapshot === undefined) return;
+    const isForRepair = type === messageType.snap && term === 0;
+    if (!isForRepair || snapshot === undefined) return;
     this.#received = { from, snapshot };
     if (this.#round?.isGathering === false) this.#decide(this.#round);
   }
@@ -254,7 +255,8 @@ export class Rebuild {
     const { damage } = this.#examination;
     const round = this.#round;
     if (damage?.isReadError !== true || round === undefined) return this.#replaceNow(replacement);
-    // Reread the files first, because the read error may have been a shared storage outage that has now ended.
+    // Read the files once more before replacing them. The read errors may have come from an outage of shared storage
+    // that halted the other members too. If it has ended since, we would be giving up intact files.
     round.isGathering = true;
     examine(this.#deps, this.#damage, (again) => {
       round.isGathering = false;
@@ -272,7 +274,8 @@ export class Rebuild {
       directory.progress.recordFailure(noSpaceFailure, freeBytes);
       return report({ kind: 'repairBlocked' });
     }
-    // The early return above keeps the received database for a retry, because a second copy may not fit.
+    // Forget the received database only now. If we forgot it on a full disk and asked for another, the second might
+    // never fit beside the first.
     this.#received = undefined;
     directory.progress.clearFailure();
     directory.recordMembers(repairPeers.members);
@@ -293,7 +296,8 @@ export function logAfter(
   const { index, term } = snapshot.metadata;
   const covered = index - wal.snapshot.index;
   const agrees = (covered === 0 ? wal.snapshot : wal.entries[covered - 1])?.term === term;
-  if (covered < 0 || (!agrees && index <= wal.hardState.commit)) return undefined;
+  const contradictsCommitted = !agrees && index <= wal.hardState.commit;
+  if (covered < 0 || contradictsCommitted) return undefined;
   const termAndVote = term > wal.hardState.term ? { term, vote: noMember } : wal.hardState;
   const hardState = { ...termAndVote, commit: Math.max(wal.hardState.commit, index) };
   return { snapshot, entries: agrees ? wal.entries.slice(covered) : [], hardState };

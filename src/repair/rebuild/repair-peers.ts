@@ -29,10 +29,11 @@ export class RepairPeers {
       this.members,
       (survey) => {
         const { state, members = this.members } = newestResult(survey, identity.memberId, mark) ?? {};
-        // Keep learners that an etcd peer does not list. Its list may be stale, and they may have the only other copy.
-        const isKept = ({ id, isLearner }: Member) =>
-          state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
-        this.#setMembers([...members, ...this.members.filter(isKept)]);
+        // Keep learners that an etcd peer does not list, because etcd does not say how old its list is. A list from
+        // before a replica was added would make this member forget the only peer that can send it a database.
+        const isUnlistedLearner = ({ id, isLearner }: Member) => isLearner && !members.some((each) => each.id === id);
+        const kept = state?.kind === 'etcd' ? this.members.filter(isUnlistedLearner) : [];
+        this.#setMembers([...members, ...kept]);
         done(survey);
       },
     );

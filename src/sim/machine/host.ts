@@ -173,8 +173,8 @@ export class SimHost implements PeerProcess {
         logPositions.released = index;
         storage.release(index);
       },
-      sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
-      hasReceived: (index) => storage.hasReceived?.(index) ?? true,
+      sampleReceivedSnapshot: (index, revision) => storage.sampleReceivedSnapshot?.(index, revision),
+      hasReceivedSnapshot: (index) => storage.hasReceivedSnapshot?.(index) ?? true,
       loadIndex: () => {
         const saved = storage.loadIndex();
         if (saved !== undefined) world.counts.indexesKept++;

@@ -31,7 +31,7 @@ export function repairDirectoryOf(world: SimWorld, log: Logger, nowMs: () => num
   const directory = new RepairDirectory({ ...files, ...clocks, isEnabled: true, log, lockOutEtcd() {} });
   const { replace } = directory;
   if (options.fault === 'voteNotCopied' || options.fault === 'voteForgotten') directory.recordVote = () => {};
-  if (options.fault === 'copyIsWitness') directory.recordCopy = () => {};
+  if (options.fault === 'copyIsWitness') directory.recordIsCopy = () => {};
   if (options.fault === 'lastCopyDeleted')
     directory.replace = (replacement) => replace.call(directory, { ...replacement, isRedundant: true });
   if (options.fault === 'entriesNotKept')

@@ -76,7 +76,7 @@ export const snapshots: readonly Scenario[] = [
   {
     name: 'raft does not accept a snapshot whose database was discarded',
     fault({ storage }) {
-      storage.hasReceived = () => true;
+      storage.hasReceivedSnapshot = () => true;
     },
     violation: /a process ended itself/,
     play: overtakenSnapshot,

@@ -11,17 +11,17 @@ const requestBytesMax = 13 * revisionsPerCallMax;
 const headers = { 'Content-Type': 'application/protobuf' };
 
 export function historyPeerRoutes(
-  lookup: Pick<HistoryLookup, 'localWrites' | 'localRevisionAt' | 'peerAsker'>,
+  lookup: Pick<HistoryLookup, 'localWrites' | 'localRevisionAt' | 'peerCaller'>,
 ): (readonly [string, Handler])[] {
   const writes = handlerOf(historyService.writes, (request, done) =>
     lookup.localWrites(
       request.writes.map(({ revision }) => revision),
-      lookup.peerAsker(),
+      lookup.peerCaller(),
       (found) => done({ writes: found }),
     ),
   );
   const revisionAt = handlerOf(historyService.revisionAt, ({ timeMs }, done) =>
-    lookup.localRevisionAt(timeMs, lookup.peerAsker(), done),
+    lookup.localRevisionAt(timeMs, lookup.peerCaller(), done),
   );
   return [
     [peerWritesPath, writes],

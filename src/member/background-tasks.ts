@@ -71,7 +71,8 @@ export class BackgroundTasks implements MemberListener {
     this.autoCompaction =
       options.autoCompaction && new AutoCompactionTask(options.autoCompaction, { member, store, committer, log });
     this.readReplica = new ReadReplica(options, { member, node, loop, members, events, v2 });
-    // Once a member has published, its peers treat an unused log as data loss, so a term must be stored first.
+    // Once a member has published itself, a start with an unused log counts as a loss of data. If it published before
+    // it had stored a term, and were killed in between, every later start would be rejected.
     const mayStart = () => logWriter.storedTerm > 1 && this.readReplica.mayPublish;
     this.publication = new Publication(options, { member, mode, log, mayStart });
     deps.restorer.addListener(this.publication);

@@ -35,7 +35,8 @@ export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
 
 export function decideExit({ self, leader, members, survey }: ExitInputs): ExitDecision {
   const isHealthy = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.hasLeader !== false;
-  if (leader === noMember || (leader !== self && !isHealthy(leader))) return 'stay';
+  const hasWorkingLeader = leader !== noMember && (leader === self || isHealthy(leader));
+  if (!hasWorkingLeader) return 'stay';
   // Prefer the leader's member list, because this member cannot store entries and may have missed a change.
   const voters = (survey.get(leader)?.members ?? members).filter(({ isLearner }) => !isLearner);
   if (voters.filter(({ id }) => id !== self && isHealthy(id)).length < quorumOf(voters.length)) return 'stay';
@@ -72,12 +73,16 @@ export class FullDiskExit {
     const graceMs = graceElectionTimeouts * this.#times.electionMs;
     this.#waitedMs = nowMs - this.#lastWaitMs < graceMs ? this.#waitedMs + this.#times.heartbeatMs : 0;
     this.#lastWaitMs = nowMs;
-    if (this.#waitedMs < graceMs || nowMs < this.#nextSurveyMs || !this.#mayExit) return;
+    const isSurveyDue = this.#waitedMs >= graceMs && nowMs >= this.#nextSurveyMs;
+    if (!isSurveyDue || !this.#mayExit) return;
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;
     repair.survey((survey) => boundary.run(() => this.#onSurvey(survey)));
   }
 
-  /** Whether the others can commit alone by their pressure reports, which are checked before and after each survey. */
+  /**
+   * Whether this member still waits for space, is not under repair, and the others' reports of their space say that
+   * they can commit without it. A survey takes time, so this is checked both before and after it.
+   */
   get #mayExit(): boolean {
     const { values, resources, repair } = this.#deps;
     return values.space?.isWaiting === true && resources.canOthersCommit && !repair.isActive;

@@ -71,15 +71,13 @@ export class PreferredLeader {
     const current = { nowMs: member.nowMs(), committed: member.committed };
     const voters = members
       .list()
-      .filter(
-        ({ id, isLearner }) =>
-          !isLearner && this.#priorityOf(id) > this.#options.leaderPriority && peers.activeSinceMs(id) !== undefined,
-      );
+      .filter(({ id, isLearner }) => !isLearner && this.#priorityOf(id) > this.#options.leaderPriority)
+      .filter(({ id }) => peers.activeSinceMs(id) !== undefined);
     this.#isSurveying = true;
     surveyPeers({ peers, own: member, timeoutMs: this.#options.electionMs }, voters, (survey) => {
       this.#isSurveying = false;
-      if (member.isLeader && member.term === term && !member.isTransferring)
-        this.#decide(voters.map(({ id }) => this.#candidateOf(id, survey)));
+      const isStillLeader = member.isLeader && member.term === term;
+      if (isStillLeader && !member.isTransferring) this.#decide(voters.map(({ id }) => this.#candidateOf(id, survey)));
       this.#lastCheck = current;
     });
   }
@@ -93,21 +91,17 @@ export class PreferredLeader {
     const { member, node, members, peers, alarms } = this.#deps;
     const match = node.raft.tracker.get(id)?.match ?? 0;
     const { state, isFull, isDrained, hasLatentDamage, connected } = survey.get(id) ?? {};
-    const canLead =
-      canCommit(survey, id, member.memberId) && !(isFull || isDrained || hasLatentDamage || alarms.corrupt);
+    const isUnfit = isFull || isDrained || hasLatentDamage;
+    const canLead = canCommit(survey, id, member.memberId) && !isUnfit && !alarms.corrupt;
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#lastCheck.committed;
     const stayedConnected = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#lastCheck.nowMs;
     // Members that would be cut off if this candidate led. etcd does not report its connections.
     const unreached = members
       .list()
-      .filter(
-        (other) =>
-          other.id !== id &&
-          peers.activeSinceMs(other.id) !== undefined &&
-          connected?.includes(idToHex(other.id)) === false,
-      );
-    const isHealthy =
-      canLead && connected !== undefined && stayedConnected && keepsUp && unreached.every(({ isLearner }) => isLearner);
+      .filter((other) => other.id !== id && peers.activeSinceMs(other.id) !== undefined)
+      .filter((other) => connected?.includes(idToHex(other.id)) === false);
+    const reachesVoters = connected !== undefined && unreached.every(({ isLearner }) => isLearner);
+    const isHealthy = canLead && stayedConnected && keepsUp && reachesVoters;
     return { id, priority: peers.priorityOf(id), isHealthy, reachesLearners: unreached.length === 0 };
   }
 

@@ -122,7 +122,7 @@ function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
     if (dump === undefined) return reject(call, 'stopped');
     const { clusterId, memberId, revision, term } = deps.responder.member;
     header = Object.assign(new ResponseHeader(clusterId, memberId), { revision, term });
-    dump.whenLost(onLost);
+    dump.onAborted(onLost);
     LargeResponse.of(call)?.task.wake();
   };
 

@@ -44,7 +44,7 @@ test('a member without the v2 store makes no snapshot while another member has t
       mode: { current: 'running' },
       alarms: { list: () => [] },
       betweenEntries: { run: (then: () => void) => then() },
-      beginDump: () => ({ index: 7, whenLost() {}, plan: () => true }),
+      beginDump: () => ({ index: 7, onAborted() {}, plan: () => true }),
     };
     return new LiveSource(deps as unknown as BackedUpMember, () => {}).openSnapshot();
   };

@@ -126,7 +126,7 @@ export class LiveSource implements MemberSource {
       this.#dump = this.#deps.beginDump();
       return { dump: this.#requireDump(), timeMs: this.clock.latestMs };
     });
-    dump.whenLost(() => this.#closeDump());
+    dump.onAborted(() => this.#closeDump());
     while (!this.#requireDump().plan(planBytes)) await nextTurn();
     return { index: dump.index, revision: dump.revision, timeMs, sizeBytes: dump.sizeBytes };
   }

@@ -99,7 +99,7 @@ async function storeDatabase(
   { pause }: ForcedStartDeps,
 ): Promise<void> {
   let error: string | undefined;
-  dump.whenLost(() => {
+  dump.onAborted(() => {
     error = 'the disk is nearly full';
   });
   while (error === undefined && !dump.plan(workSizes.plannedDumpBytes)) await pause?.();

@@ -228,7 +228,8 @@ export class Applier implements CommittedState {
     const before = this.#members.version;
     const outcome = this.#machine.apply(request);
     const [from, to] = [parseVersion(before ?? ''), parseVersion(this.#members.version ?? '')];
-    if (from !== undefined && to !== undefined && compareVersions(to, from) < 0) this.versionLoweredAt = index;
+    const isLowered = from !== undefined && to !== undefined && compareVersions(to, from) < 0;
+    if (isLowered) this.versionLoweredAt = index;
     this.#events.onVersionSet(before);
     return outcome;
   }
@@ -261,7 +262,9 @@ export class Applier implements CommittedState {
   }
 
   #changeMembers(change: ConfChange, index: number, node: RawNode): void {
-    // Raft adopts a snapshot's configuration immediately, so do not pass it older changes that are still queued.
+    // Raft adopts a snapshot's configuration as soon as it accepts the snapshot, while this member first applies the
+    // entries that it has queued. If we passed Raft an older change from that queue, it would apply it on top of the
+    // newer configuration, and could take a voter for a learner, or count a removed member.
     const isInSnapshot = index < node.raft.log.firstIndex();
     this.confState = isInSnapshot ? confStateAfter(this.confState, asV2(change)) : node.applyConfChange(change);
     const before = this.#members.member(change.nodeId);

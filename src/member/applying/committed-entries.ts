@@ -160,8 +160,8 @@ export class CommittedEntries {
     const id = ids.suffixOf(applier.idHi, applier.idLo);
     const success = outcome.kind !== 'rejected' || outcome.error === 'compacted';
     if (applier.field !== 0) times.applied(applier.field, success, applier.request, outcome);
-    if (applier.field >= requestField.authEnable && applier.field < requestField.clusterVersionSet)
-      this.#deps.onAuthChanged();
+    const isAuthRequest = applier.field >= requestField.authEnable && applier.field < requestField.clusterVersionSet;
+    if (isAuthRequest) this.#deps.onAuthChanged();
     if (entry.type !== entryType.normal) {
       this.#deps.onMembersChanged();
       confChanges.applied(id, outcome);

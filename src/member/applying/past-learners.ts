@@ -1,8 +1,9 @@
 /**
  * Decides which additions of learners a joining member accepts while it replays the cluster's log.
  *
- * The log also has the additions that the cluster rejected, and `--max-learners` may have been different then. So this
- * member's own limit cannot tell. An addition next to another learner is therefore decided by evidence:
+ * The log also has the additions that the cluster rejected, and `--max-learners` may have been different then. If this
+ * member applied its own limit, it could reject a learner that the cluster accepted, or the reverse, and would crash on
+ * a later entry about that learner. An addition next to another learner is therefore decided by evidence:
  *
  * - It is accepted if the cluster listed that learner when this member joined.
  * - Otherwise it is deferred, until an entry shows that the learner existed: it publishes itself, or is promoted,
@@ -83,11 +84,11 @@ export class PastLearners {
     const { members } = this.#deps;
     const error = members.validate(change);
     if (!this.#isJoining) return error;
-    const isPast = this.#listed.length > 0 && members.member(this.#self) === undefined;
-    const needsEvidence =
-      error === 'tooManyLearners' ||
-      (error === undefined && isPast && this.#isFurtherLearner(change)) ||
-      ((error === undefined || error === 'peerUrlExists') && isPast && this.#hasDeferred);
+    const precedesOwnAddition = this.#listed.length > 0 && members.member(this.#self) === undefined;
+    const mayHaveExceededLimit = error === undefined && this.#isFurtherLearner(change);
+    const mayDependOnDeferred = this.#hasDeferred && (error === undefined || error === 'peerUrlExists');
+    const isInDoubt = mayHaveExceededLimit || mayDependOnDeferred;
+    const needsEvidence = error === 'tooManyLearners' || (precedesOwnAddition && isInDoubt);
     const described = needsEvidence && change.context !== undefined ? decodeContext(change.context).member : undefined;
     const listed = this.#listed.find(({ id }) => id === change.nodeId);
     if (described !== undefined && change.type === confChangeType.updateNode)
@@ -95,7 +96,8 @@ export class PastLearners {
     if (!addsMember(change)) return error;
     // IDs derive from the URL and the time in seconds, so a member that was added instead may have the same ID.
     const others = this.#deferred.filter(({ id }) => id !== change.nodeId);
-    // A listed voter may have been promoted. That entry confirms it.
+    // Defer the addition unless the list has this member in the same role. If the list has it as a voter, it may have
+    // been promoted since, and the entry of that promotion will confirm the addition.
     if (described !== undefined && listed?.isLearner !== described.isLearner) {
       this.#record([...others, described]);
       return error ?? 'tooManyLearners';
@@ -137,5 +139,6 @@ export class PastLearners {
 /** The member that a promotion, an update or a removal names. */
 function subjectOf(entry: Entry): MemberId | undefined {
   const change = decodeConfChange(entry);
-  return change === undefined || isV2(change) || addsMember(change) ? undefined : change.nodeId;
+  if (change === undefined || isV2(change)) return undefined;
+  return addsMember(change) ? undefined : change.nodeId;
 }

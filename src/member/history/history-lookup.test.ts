@@ -26,13 +26,13 @@ function start() {
   const values = new MemoryValues();
   const history = new WriteHistory(values, 1);
   for (let revision = 2; revision < 100_000; revision++) history.wrote(revision, userOf(revision));
-  const scene = { taskQueue: new TaskQueue(), asker: { ended: false }, reads: 0, writes: [] as readonly WriteInfo[] };
+  const scene = { taskQueue: new TaskQueue(), caller: { ended: false }, reads: 0, writes: [] as readonly WriteInfo[] };
   const scanRecords = values.scanRecords.bind(values);
   values.scanRecords = (...args) => {
     scene.reads++;
     scanRecords(...args);
   };
-  new HistoryLookup(depsOf(history, scene.taskQueue)).localWrites(spread, scene.asker, (writes) => {
+  new HistoryLookup(depsOf(history, scene.taskQueue)).localWrites(spread, scene.caller, (writes) => {
     scene.writes = writes;
   });
   return scene;
@@ -54,7 +54,7 @@ test('a lookup of spread revisions takes many slices', () => {
 
 test('a lookup reads nothing for a caller that has left', () => {
   const scene = start();
-  scene.asker.ended = true;
+  scene.caller.ended = true;
   scene.taskQueue.stepOwnTask();
   deepEqual([scene.reads, scene.taskQueue.hasActiveTasks], [0, false]);
 });
@@ -67,7 +67,7 @@ test("a peer's lookup is a client's task, and ends when the peer has given up", 
   const users: string[] = [];
   for (const startMs of [0, 1000]) {
     nowMs = startMs;
-    lookup.localWrites([2], lookup.peerAsker(), (writes) => users.push(...writes.map(({ user }) => user)));
+    lookup.localWrites([2], lookup.peerCaller(), (writes) => users.push(...writes.map(({ user }) => user)));
   }
   nowMs = 2000;
   equal(taskQueue.isOwnTaskDue, false);

@@ -30,8 +30,8 @@ const peerTimeoutMs = 1500;
 /** A record has up to 340 runs, and takes about 0.1 ms to decode. */
 const recordsPerSlice = 16;
 
-/** The call that asks. */
-export type Asker = Pick<Call, 'usage' | 'ended'>;
+/** The call that a lookup is charged to. The lookup stops when that call ends. */
+export type LookupCaller = Pick<Call, 'usage' | 'ended'>;
 
 export interface HistoryLookupDeps {
   readonly taskQueue: Pick<TaskQueue, 'start' | 'pauses'>;
@@ -57,8 +57,11 @@ export class HistoryLookup {
     this.#deps = deps;
   }
 
-  /** Stands for a peer's request. All peers count as one client, and each gives up after its timeout. */
-  peerAsker(): Asker {
+  /**
+   * Returns the caller for a peer's lookup. All peers count as one client, and each gives up after its timeout. If
+   * these lookups ran as the member's own work, any user could starve its compactions through another member.
+   */
+  peerCaller(): LookupCaller {
     const { member } = this.#deps;
     const untilMs = member.nowMs() + peerTimeoutMs;
     return {
@@ -70,25 +73,25 @@ export class HistoryLookup {
   }
 
   /** Reports what is known about each revision, including its author. The caller decides who may see that. */
-  writes(revisions: readonly number[], asker: Asker, done: (writes: readonly WriteInfo[]) => void): void {
-    this.localWrites(revisions, asker, (own) => {
+  writes(revisions: readonly number[], caller: LookupCaller, done: (writes: readonly WriteInfo[]) => void): void {
+    this.localWrites(revisions, caller, (own) => {
       const gaps = own.filter((write) => hasGap(write) && this.#isRetained(write.revision));
-      if (gaps.length === 0 || asker.ended) return done(own);
+      if (gaps.length === 0 || caller.ended) return done(own);
       const request = writesRequest(gaps.map(({ revision }) => revision));
       this.#askPeers(peerWritesPath, historyService.writes, request, (responses) => {
-        const told = responses.map(({ writes }) => new Map(writes.map((write) => [write.revision, write])));
-        done(own.map((write) => told.reduce((best, each) => merged(best, each.get(write.revision)), write)));
+        const peersWrites = responses.map(({ writes }) => new Map(writes.map((write) => [write.revision, write])));
+        done(own.map((write) => peersWrites.reduce((best, each) => merged(best, each.get(write.revision)), write)));
       });
     });
   }
 
-  localWrites(revisions: readonly number[], asker: Asker, done: (writes: readonly WriteInfo[]) => void): void {
+  localWrites(revisions: readonly number[], caller: LookupCaller, done: (writes: readonly WriteInfo[]) => void): void {
     const { history } = this.#deps;
     const sorted = revisions.filter((revision) => this.#isRetained(revision)).sort((a, b) => a - b);
     function* steps() {
       return [yield* history.times.valuesOf(sorted), yield* history.authorsOf(sorted)] as const;
     }
-    this.#read(steps, asker, (found) => {
+    this.#read(steps, caller, (found) => {
       const [times, authors] = found ?? [];
       const positions = new Map(sorted.map((revision, at) => [revision, at]));
       done(
@@ -100,9 +103,9 @@ export class HistoryLookup {
     });
   }
 
-  revisionAt(timeMs: number, asker: Asker, done: (found: RevisionAtResponse) => void): void {
-    this.localRevisionAt(timeMs, asker, (own) => {
-      if (own.revision > 0 || asker.ended) return done(own);
+  revisionAt(timeMs: number, caller: LookupCaller, done: (found: RevisionAtResponse) => void): void {
+    this.localRevisionAt(timeMs, caller, (own) => {
+      if (own.revision > 0 || caller.ended) return done(own);
       this.#askPeers(peerRevisionAtPath, historyService.revisionAt, { timeMs }, (responses) => {
         const newest = (field: 'revision' | 'minRevision') =>
           Math.max(own[field], ...responses.map((each) => each[field]));
@@ -113,19 +116,19 @@ export class HistoryLookup {
   }
 
   /** `timeMs` must not be in the future. */
-  localRevisionAt(timeMs: number, asker: Asker, done: (found: RevisionAtResponse) => void): void {
+  localRevisionAt(timeMs: number, caller: LookupCaller, done: (found: RevisionAtResponse) => void): void {
     const report = (revision: number, isCertain: boolean) =>
       done({ revision: isCertain ? revision : 0, minRevision: revision });
-    this.#search(timeMs, asker, (first) => {
+    this.#search(timeMs, caller, (first) => {
       if (first.certainty !== 'latest') return report(first.revision, first.certainty === 'certain');
       this.#deps.confirmingRead.read((isConfirmed) => {
         if (!isConfirmed) return report(first.revision, false);
-        this.#search(timeMs, asker, ({ revision, certainty }) => report(revision, certainty !== 'unknown'));
+        this.#search(timeMs, caller, ({ revision, certainty }) => report(revision, certainty !== 'unknown'));
       });
     });
   }
 
-  #search(timeMs: number, asker: Asker, done: (found: TimeSearch) => void): void {
+  #search(timeMs: number, caller: LookupCaller, done: (found: TimeSearch) => void): void {
     const { history, dater, store } = this.#deps;
     // Later revisions may have no time yet when the search runs.
     const latest = history.revision;
@@ -134,15 +137,15 @@ export class HistoryLookup {
       const stored = { oldest: Math.max(1, store.compactedRevision), latest };
       return yield* searchTime(history.times, timeMs, stored);
     }
-    this.#read(steps, asker, (found) => done(found ?? notFound));
+    this.#read(steps, caller, (found) => done(found ?? notFound));
   }
 
-  /** Records the pending times, and then runs the steps as a task of the asker. Reports undefined if that is cut off. */
-  #read<Result>(steps: () => Work<Result>, asker: Asker, done: (found: Result | undefined) => void): void {
-    this.#deps.dater.settle(() => this.#deps.taskQueue.start(this.#slices(steps(), asker, done), asker.usage));
+  /** Records the pending times, and then runs the steps as a task of the caller. Reports undefined if that is cut off. */
+  #read<Result>(steps: () => Work<Result>, caller: LookupCaller, done: (found: Result | undefined) => void): void {
+    this.#deps.dater.settle(() => this.#deps.taskQueue.start(this.#slices(steps(), caller, done), caller.usage));
   }
 
-  *#slices<Result>(steps: Work<Result>, asker: Asker, done: (found: Result | undefined) => void): Slices {
+  *#slices<Result>(steps: Work<Result>, caller: LookupCaller, done: (found: Result | undefined) => void): Slices {
     const { mode, boundary, taskQueue } = this.#deps;
     const { pauses } = taskQueue;
     for (let count = 0; ; count++) {
@@ -150,7 +153,7 @@ export class HistoryLookup {
       if (count % recordsPerSlice === 0) yield;
       // A snapshot may have begun to replace the records during a wait.
       const isIntact = mode.current === 'running' && taskQueue.pauses === pauses;
-      const step = isIntact && !asker.ended ? boundary.run(() => steps.next()) : undefined;
+      const step = isIntact && !caller.ended ? boundary.run(() => steps.next()) : undefined;
       if (step === undefined || step.done === true) return done(step?.value);
     }
   }

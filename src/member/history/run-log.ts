@@ -115,24 +115,25 @@ export class RunLog<Value> {
 
   /** Deletes up to `countMax` records that end before `revision`, and returns how many it has deleted. */
   dropBefore(revision: number, countMax: number): number {
-    const lasts: number[] = [];
-    this.#scanClosed(0, (last) => last < revision && lasts.push(last) < countMax);
-    if (lasts.length < countMax && this.#last > 0 && this.#last < revision) {
-      lasts.push(openRevision);
+    const lastRevisions: number[] = [];
+    this.#scanClosed(0, (last) => last < revision && lastRevisions.push(last) < countMax);
+    const isOpenRecordObsolete = this.#last > 0 && this.#last < revision;
+    if (lastRevisions.length < countMax && isOpenRecordObsolete) {
+      lastRevisions.push(openRevision);
       this.#beginRecord();
       this.#isSaved = true;
     }
-    for (const last of lasts) this.#records.deleteRecord(buckets.local, this.#keyOf(last));
-    return lasts.length;
+    for (const last of lastRevisions) this.#records.deleteRecord(buckets.local, this.#keyOf(last));
+    return lastRevisions.length;
   }
 
   /** Deletes the runs that end after `revision`. */
   dropAfter(revision: number): void {
     if (revision >= this.#last) return;
     const kept = this.recordFrom(revision).filter(({ last }) => last <= revision);
-    const lasts: number[] = [];
-    this.#scanClosed(revision, (last) => lasts.push(last) > 0);
-    for (const last of lasts) this.#records.deleteRecord(buckets.local, this.#keyOf(last));
+    const lastRevisions: number[] = [];
+    this.#scanClosed(revision, (last) => lastRevisions.push(last) > 0);
+    for (const last of lastRevisions) this.#records.deleteRecord(buckets.local, this.#keyOf(last));
     this.#beginRecord();
     for (const { first, last, value } of kept) this.append(first, last, value);
     this.#isSaved = false;

@@ -46,6 +46,7 @@ export interface WriteDaterDeps {
   readClocks(): ClockReading;
 }
 
+/** Consecutive revisions with the same bounds, which wait for a comparison of clocks before they are recorded. */
 interface UncheckedRun {
   readonly first: number;
   last: number;
@@ -82,7 +83,9 @@ export class WriteDater {
     const now = this.#deps.readClocks();
     const notBefore = this.#notBefore;
     const newest = this.#unchecked.at(-1);
-    if (newest !== undefined && newest.notBefore === notBefore && now.monotonicMs < newest.openUntilMs) {
+    const extendsNewest =
+      newest !== undefined && newest.notBefore === notBefore && now.monotonicMs < newest.openUntilMs;
+    if (extendsNewest) {
       newest.last = last;
       newest.notAfter = now;
     } else {
@@ -96,7 +99,10 @@ export class WriteDater {
   tick(nowMs: number): void {
     this.#deps.confirmingRead.refresh(confirmEveryMs);
     this.checkOrder();
-    if (this.#unchecked.length === 0 || (nowMs < this.#checkDueMs && !this.#deps.clockCheck.isOnlyVoter)) return;
+    if (this.#unchecked.length === 0) return;
+    // A sole voter has no peer to ask, so its check costs nothing.
+    const isCheckDue = nowMs >= this.#checkDueMs || this.#deps.clockCheck.isOnlyVoter;
+    if (!isCheckDue) return;
     this.#checkDueMs = nowMs + checkEveryMs;
     this.#check('verifyWithOne', () => {});
   }
@@ -148,7 +154,8 @@ export class WriteDater {
     const checked = this.#unchecked.filter(({ last }) => last <= checkedRevision);
     this.#unchecked = this.#unchecked.slice(checked.length);
     for (const { first, last, notBefore, notAfter } of checked) {
-      if (hasJumped(notAfter, now) || notAfter.wallMs <= 0 || this.#precedesRecords(notAfter)) continue;
+      const isUnreliable = hasJumped(notAfter, now) || notAfter.wallMs <= 0;
+      if (isUnreliable || this.#precedesRecords(notAfter)) continue;
       const notAfterMs = Math.ceil(notAfter.wallMs);
       const notBeforeMs = notBefore === undefined || hasJumped(notBefore, now) ? 0 : Math.floor(notBefore.wallMs);
       // The clock may have stepped back by less than a jump.

@@ -85,12 +85,12 @@ export class LeaderTransfer {
     this.#pending = this.#pending.filter(({ waiter }) => !waiter.context.canceled);
     this.#finishSucceeded();
     const { peers, member } = this.#deps;
+    const hasRaftGivenUp = () => member.isLeader && !member.isTransferring;
     for (const transfer of this.#pending) {
       if (transfer.untilMs <= nowMs) this.#fail(transfer, 'timeoutLeaderTransfer');
-      // If members stop together, they must not wait for each other.
+      // If members stop together, the transferee may have exited already. Do not wait for it until the timeout.
       else if (transfer.beforeStop && peers.activeSinceMs(transfer.to) === undefined) this.#fail(transfer, 'unhealthy');
-      else if (transfer.beforeStop && member.isLeader && !member.isTransferring)
-        this.#fail(transfer, 'timeoutLeaderTransfer');
+      else if (transfer.beforeStop && hasRaftGivenUp()) this.#fail(transfer, 'timeoutLeaderTransfer');
     }
   }
 
@@ -158,7 +158,8 @@ export class LeaderTransfer {
     const { member, node, appendTimes, snapshotSends, peers, alarms, heartbeatMs } = this.#deps;
     const connected = node.status().progress.flatMap(({ id, match, next }) => {
       const sinceMs = peers.activeSinceMs(id);
-      const keepsUp = match >= member.committed || (next > member.committed && appendTimes.latestMs(id) <= heartbeatMs);
+      const isAboutToAcknowledge = () => next > member.committed && appendTimes.latestMs(id) <= heartbeatMs;
+      const keepsUp = match >= member.committed || isAboutToAcknowledge();
       const priority = keepsUp && !alarms.corrupt ? peers.priorityOf(id) : -Number.MAX_VALUE;
       const rank = keepsUp ? 2 - Number(snapshotSends.mayBeInstalling(id)) : 0;
       return sinceMs === undefined || !ids.has(id) ? [] : [{ id, rank, priority, match, sinceMs }];

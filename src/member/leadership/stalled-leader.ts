@@ -80,15 +80,13 @@ export class StalledLeader {
     const { member, node, appendTimes, transfer, log } = this.#deps;
     const { progress, configuration } = node.status();
     if (configuration.voters.length < 2) return;
-    const responsive = progress.filter(
-      ({ id, match, isLearner }) =>
-        id !== member.memberId &&
-        !isLearner &&
-        match >= this.#committedAtTick &&
-        appendTimes.latestMs(id) <= stalledMs * latencyShareMax,
+    const otherVoters = progress.filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
+    const responsive = otherVoters.filter(
+      ({ id, match }) => match >= this.#committedAtTick && appendTimes.latestMs(id) <= stalledMs * latencyShareMax,
     );
     const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
-    // The others must form a quorum by themselves, because this member cannot store a vote.
+    // The others must form a quorum by themselves, because this member cannot store a vote. If its log has stalled,
+    // they have proven that by committing an entry that it has not stored.
     const hasQuorum =
       writing === 'log' ? this.#committedAtTick > stored : responsive.length > configuration.voters.length / 2;
     const successor = responsive.find(({ id }) => id > this.#lastSuccessor) ?? responsive[0];

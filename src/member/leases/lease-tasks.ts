@@ -116,7 +116,10 @@ export class LeaseTasks {
     this.#checkpointsSettled = Math.max(this.#checkpointsSettled, number);
   }
 
-  /** Stops expiring leases, because clients cannot renew them during shutdown. The next leader takes over. */
+  /**
+   * Stops expiring leases. A stopping leader ends the keep-alive streams at once, and then waits for other calls. It
+   * would meanwhile revoke the short leases of clients that have no other member. The next leader takes over.
+   */
   stop(): void {
     this.#isStopped = true;
   }

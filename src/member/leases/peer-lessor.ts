@@ -33,7 +33,10 @@ export const leaseBodyType = 'application/protobuf';
 export const leaseNotFound = 'lease not found';
 
 const retryDelayMs = 50;
-/** Resend early because, unlike etcd, we reuse connections, and these stall for seconds after packet loss. */
+/**
+ * Unlike etcd, we reuse connections. After a short network outage, a request on one waits for TCP's backoff, which can
+ * take longer than the lease has left. So it is sent again after this long, while the first attempt stays open.
+ */
 const resendAfterMs = 2000;
 /** Limit on the unbatched requests in flight, because each is a separate HTTP request. The others are queued. */
 const inFlightMax = 256;
@@ -219,10 +222,14 @@ export class PeerLessor implements LeaderLessor {
     const { leader, memberId } = member;
     const leftMs = request.untilMs - member.nowMs();
     if (leftMs <= 0) return request.settle().failed(leader === noMember ? 'noLeader' : 'timeout');
-    if (leader === memberId && this.#localLessor !== undefined && isPrimary())
-      return request.runLocally(this.#localLessor);
-    if (leader === noMember || leader === memberId) return this.#retryLater(request);
-    if (request instanceof Renewal && !request.skipsBatch && peers.supports(leader, 'lease-batches')) {
+    if (leader === memberId) {
+      // A new leader tracks leases only once it has applied the first entry of its term.
+      if (this.#localLessor !== undefined && isPrimary()) return request.runLocally(this.#localLessor);
+      return this.#retryLater(request);
+    }
+    if (leader === noMember) return this.#retryLater(request);
+    const isBatchable = request instanceof Renewal && !request.skipsBatch;
+    if (isBatchable && peers.supports(leader, 'lease-batches')) {
       this.#nextBatch.push(request);
       return this.#sendBatches();
     }
@@ -230,8 +237,10 @@ export class PeerLessor implements LeaderLessor {
     this.#post(this.#inFlight, [request], request, (response, isLatest) => {
       this.#sendQueued();
       if (request.isSettled) return;
-      if (response?.status === notFound && text(response.body).trim() === leaseNotFound) request.noSuchLease();
-      else if ((response?.status !== ok || !request.deliver(response.body)) && isLatest) this.#retryLater(request);
+      if (response?.status === notFound && text(response.body).trim() === leaseNotFound) return request.noSuchLease();
+      const isDelivered = response?.status === ok && request.deliver(response.body);
+      // The failure of an attempt that has already been retried must not cause a second retry.
+      if (!isDelivered && isLatest) this.#retryLater(request);
     });
   }
 
@@ -242,8 +251,12 @@ export class PeerLessor implements LeaderLessor {
     this.#sendBatches();
   }
 
+  get #maySendBatch(): boolean {
+    return !this.#isBatching && this.#batches.size < batchesMax;
+  }
+
   #sendBatches(): void {
-    while (!this.#isBatching && this.#nextBatch.length > 0 && this.#batches.size < batchesMax) {
+    while (this.#nextBatch.length > 0 && this.#maySendBatch) {
       const renewals = this.#nextBatch.splice(0, leaseBatchMax);
       const body = encodeLeaseBatch(renewals.map(({ id }) => id));
       this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (response, isLatest) => {
@@ -262,7 +275,8 @@ export class PeerLessor implements LeaderLessor {
     for (const [at, renewal] of renewals.entries()) {
       const ttlSeconds = seconds[at];
       const hasResult = ttlSeconds !== undefined && ttlSeconds >= 0n;
-      if (renewal.isSettled || !(hasResult || isLatest)) continue;
+      const isAlreadyRetried = !hasResult && !isLatest;
+      if (renewal.isSettled || isAlreadyRetried) continue;
       if (hasResult) renewal.settle().renewed(Number(ttlSeconds));
       else if (ttlSeconds === undefined && response?.status !== notFound) this.#retryLater(renewal);
       else {

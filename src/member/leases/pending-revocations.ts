@@ -48,10 +48,13 @@ export class PendingRevocations {
   }
 
   /**
-   * Says of each entry that is about to enter the log whether it is a revocation that would not hit an expired lease.
+   * Returns, for each entry that is about to enter the log, whether it is a revocation that must be dropped.
    *
-   * An entry names a lease only by its ID, which clients may use again. If one earlier entry revokes the expired lease
-   * and another grants its ID, the leader's revocation would delete the new lease and its keys.
+   * An entry names a lease only by its ID, which clients may use again. While commits are slow, this can happen:
+   *
+   * 1. Lease 7 expires.
+   * 2. Its client revokes it, and grants a new lease 7. Neither entry is applied yet.
+   * 3. The leader proposes its own revocation of lease 7, which would delete the new lease and its keys.
    */
   findOutdated(queued: readonly Bytes[], isExpired: (id: LeaseId) => boolean): boolean[] {
     const [revoked, grantedAgain] = [new Set<LeaseId>(), new Set<LeaseId>()];
@@ -67,7 +70,9 @@ export class PendingRevocations {
     for (const { type, data } of uncommitted) if (type === entryType.normal) visit(data);
     return queued.map((data) => {
       const id = visit(data);
-      return id !== undefined && (grantedAgain.has(id) || !isExpired(id) || this.has(id));
+      if (id === undefined) return false;
+      const isStillExpired = !grantedAgain.has(id) && isExpired(id);
+      return !isStillExpired || this.has(id);
     });
   }
 

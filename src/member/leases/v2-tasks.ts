@@ -66,7 +66,8 @@ export class V2Tasks {
   updatePeerMarkers(): void {
     const { member, alarms, v2 } = this.#deps;
     // Propose nothing that an alarm would reject, because it would only grow the log.
-    if (member.leader === noMember || alarms.corrupt || !this.#isStoreUsed) return;
+    const canPropose = member.leader !== noMember && !alarms.corrupt;
+    if (!canPropose || !this.#isStoreUsed) return;
     this.#peerMarkers.revoke();
     if (!alarms.noSpace && v2.state !== 'lost') this.#peerMarkers.grant();
   }
@@ -113,7 +114,8 @@ export class V2Tasks {
   #expire(nowMs: number): void {
     const { v2, world } = this.#deps;
     const wallMs = world.wallMs();
-    if (v2.state !== 'open' || v2.nextExpiryMs > wallMs || membersWithoutStore(this.#deps).length > 0) return;
+    const hasExpiredNodes = v2.state === 'open' && v2.nextExpiryMs <= wallMs;
+    if (!hasExpiredNodes || membersWithoutStore(this.#deps).length > 0) return;
     this.#expireAtMs = nowMs + expireEveryMs;
     const writer = new Writer();
     const request = { ...defaultV2Request, method: 'SYNC', time: BigInt(wallMs) * 1_000_000n };

@@ -84,12 +84,25 @@ export class AppendBacklog {
     const entries = unstable.slice(unstable.offset, unstable.end);
     const unwrittenBytes = this.#bytesOf(entries);
     this.#unmeasuredBytes = 0;
-    this.#isFull =
-      unwrittenBytes > this.#memoryBytesMax ||
-      (this.#isInstalling && payloadSizeOf(entries) + recordOverheadBytes * entries.length > this.#diskBytesMax) ||
-      // Ignore store lag if only uncommitted entries remain, because committing them may need a new leader's entry.
-      (committed > this.#committer.durable &&
-        this.#committer.lagsBy(storeLagFactor * this.#memoryBytesMax - unwrittenBytes));
+    const exceedsMemory = unwrittenBytes > this.#memoryBytesMax;
+    this.#isFull = exceedsMemory || this.#exceedsDisk(entries) || this.#isStoreTooFarBehind(committed, unwrittenBytes);
     if (!this.#isFull) Object.assign(this.#dropped, { count: 0, bytes: 0, lastIndex: 0 });
+  }
+
+  /**
+   * A snapshot is accepted if it fits on the disk, and nothing can be freed until it is installed. If the entries that
+   * arrive meanwhile took its space, the member would wait for space forever.
+   */
+  #exceedsDisk(entries: readonly Entry[]): boolean {
+    return this.#isInstalling && payloadSizeOf(entries) + recordOverheadBytes * entries.length > this.#diskBytesMax;
+  }
+
+  /**
+   * The lag counts only while the store has committed entries to catch up on. Uncommitted entries of an earlier term are
+   * committed only together with one of the new leader's. If we dropped that entry, the lag might never clear.
+   */
+  #isStoreTooFarBehind(committed: number, unwrittenBytes: number): boolean {
+    if (committed <= this.#committer.durable) return false;
+    return this.#committer.lagsBy(storeLagFactor * this.#memoryBytesMax - unwrittenBytes);
   }
 }

@@ -36,16 +36,18 @@ export class Inbox {
   received(message: Message): void {
     const { loop, backlog, forwarding, world } = this.#deps;
     // A snapshot without a term was requested for a repair that has ended since.
-    if (loop.isStopped || (message.type === messageType.snap && message.term === 0)) return;
+    const isRepairSnapshot = message.type === messageType.snap && message.term === 0;
+    if (loop.isStopped || isRepairSnapshot) return;
     if (!loop.peerMessages.receive(message) || this.historyGuard?.admits(message) === false) return;
     if (message.type === messageType.app && !backlog.admit(message)) return;
-    if (message.type === messageType.appResp && this.#isBacklogged && !message.reject) return;
+    const isAcknowledgement = message.type === messageType.appResp && !message.reject;
+    if (isAcknowledgement && this.#isBacklogged) return;
     if (message.type === messageType.prop) {
       this.countIfBacklogged(message.entries.length);
       return forwarding.received(message);
     }
-    if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
-      loop.leader.transferMs = world.nowMs();
+    const isTransferVote = message.type === messageType.vote && isTransfer(message);
+    if (message.type === messageType.timeoutNow || isTransferVote) loop.leader.transferMs = world.nowMs();
     if (message.type === messageType.timeoutNow && loop.peerMessages.mayBeManual(message))
       loop.leader.manualMove = { term: message.term + 1, atMs: world.nowMs() };
     loop.node.step(message);
@@ -59,13 +61,19 @@ export class Inbox {
 
   /**
    * Whether this leader ignores acknowledgements, because its followers have committed far more than its own disk has
-   * stored. It still accepts those that commit the first entry without it, which triggers a leadership transfer, and
-   * all of them during that transfer.
+   * stored. Otherwise they would go on committing without it, and the entries that wait for its disk would fill its
+   * memory.
+   *
+   * It still accepts acknowledgements until the followers have committed one entry that it has not stored, because that
+   * is how `StalledLeader` learns that they can do without it. It also accepts all of them during the transfer that
+   * follows.
    */
   get #isBacklogged(): boolean {
     const { loop, backlog, writes, committer } = this.#deps;
     if (!backlog.isFull || loop.node.leadTransferee !== noMember) return false;
     const { committed, unstable } = loop.node.raft.log;
-    return committed >= unstable.offset || (writes.isStoreBehind && committed > committer.durable);
+    const isLogBehindCommit = committed >= unstable.offset;
+    const isStoreBehindCommit = writes.isStoreBehind && committed > committer.durable;
+    return isLogBehindCommit || isStoreBehindCommit;
   }
 }

@@ -309,7 +309,8 @@ export class LocalMember implements MemberApi {
    * have applied all entries of earlier terms.
    *
    * While committed entries still wait to be applied here, it must also have been the only member since before their
-   * commit. Nobody else can then have applied them, so no client knows their outcome yet.
+   * commit. Nobody else can then have applied them, so no client knows their outcome yet. Being the only member now is
+   * not enough: one that was just removed may have applied those entries, and acknowledged its clients' writes.
    */
   get canReadLocally(): boolean {
     const { applier } = this.#deps;
@@ -344,7 +345,10 @@ export class LocalMember implements MemberApi {
     this.#forwarding.releaseHeld();
     const { leader } = this;
     this.#submitToRaft();
-    if (this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue) this.#submitToRaft();
+    // Driving raft may have ended a read round, changed the leader, or settled the proposals of an earlier term. The
+    // requests that waited for that go out in this turn too.
+    const hasUnblockedRequests = this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue;
+    if (hasUnblockedRequests) this.#submitToRaft();
     this.#loop.peerMessages.flush();
   }
 

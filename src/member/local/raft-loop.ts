@@ -147,8 +147,11 @@ export class RaftLoop {
   }
 
   /**
-   * Applies only stored entries, because a value store ahead of the log could not be opened after a crash. A membership
-   * change also waits until its commit index is stored: after a crash, the members that knew it may be gone.
+   * Applies only stored entries, because a value store that is ahead of the log could not be opened after a crash.
+   *
+   * A membership change also waits until its commit index is stored. Suppose that one of two voters is removed, and the
+   * other is killed just after it has responded. Without the stored commit index, it would restart with two voters, and
+   * wait forever for the one that was removed.
    */
   #applyWhenStored(message: Message): void {
     const newest = message.entries.at(-1)?.index ?? 0;
@@ -186,7 +189,9 @@ export class RaftLoop {
   /** Campaigns if this is the only voter, once all committed entries (and so membership changes) are applied. */
   #campaignIfSole(): void {
     const { applier } = this.#deps;
-    if (this.#hasCampaigned || this.committed > applier.applied || !applier.isSoleVoter(this.#memberId)) return;
+    if (this.#hasCampaigned) return;
+    const hasAppliedAll = this.committed <= applier.applied;
+    if (!hasAppliedAll || !applier.isSoleVoter(this.#memberId)) return;
     this.#hasCampaigned = true;
     this.node.campaign();
   }
@@ -220,8 +225,9 @@ export class RaftLoop {
     let lowest = snapshotSends.neededAfter(includes);
     for (const { id, match, state, recentActive } of this.leader.isSelf ? this.node.status().progress : []) {
       if (!includes(id) || match === 0) continue;
-      if (recentActive || state === 'replicate' || (isReplica(id) && this.#retainsLogFor(id, match)))
-        lowest = Math.min(lowest, match);
+      const isReachable = recentActive || state === 'replicate';
+      const needsLog = isReachable || (isReplica(id) && this.#retainsLogFor(id, match));
+      if (needsLog) lowest = Math.min(lowest, match);
     }
     return lowest;
   }

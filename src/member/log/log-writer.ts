@@ -112,7 +112,7 @@ export class LogWriter {
     if (snapshot.metadata.index < this.#receivedIndex) return durable();
     // Include the hard state, because recovery ignores a snapshot beyond the stored commit index.
     const hardState = this.takeUnwrittenHardState();
-    // A batch of another shape would discard the optimized code of every write.
+    // `hasPeers` is listed so that all batches have one shape. V8 would otherwise deoptimize the code of every write.
     const batch = { entries: [], hardState, snapshot, mustSync: true, hasPeers: undefined };
     this.#persist({ batch, responses: [], received: undefined, durable });
   }
@@ -127,7 +127,8 @@ export class LogWriter {
 
   /** Flushes the commit index after an idle tick. A sole voter skips this: all its entries count as committed. */
   tick(): void {
-    if (this.#isIdle && this.#pendingWrites.length === 0 && this.#deps.hasPeers()) this.storeCommit();
+    const isLogIdle = this.#isIdle && this.#pendingWrites.length === 0;
+    if (isLogIdle && this.#deps.hasPeers()) this.storeCommit();
     this.#isIdle = true;
   }
 

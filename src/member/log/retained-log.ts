@@ -40,7 +40,11 @@ export interface RetainedLogDeps {
   readonly memory: MemoryStorage;
   /** Undefined for a member without a data directory, which retains only the entries in memory. */
   readonly files: LogFiles | undefined;
-  /** Up to this index, terms do not identify the entries in the files. Those entries are served only from memory. */
+  /**
+   * Up to this index, the files may hold two different entries with the same index and term, as etcd's
+   * `--force-new-cluster` leaves them. A read could return the dropped one, so these entries are served only from
+   * memory.
+   */
   readonly ambiguousTo?: number | undefined;
   readonly log: Logger;
 }
@@ -92,8 +96,8 @@ export class RetainedLog implements Storage {
 
   entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unreadable {
     const { files } = this.#deps;
-    if (files === undefined || low >= this.#memory.firstIndex() || low < this.firstIndex())
-      return this.#memory.entries(low, high, maxBytes);
+    const isOnlyOnDisk = low < this.#memory.firstIndex() && low >= this.firstIndex();
+    if (files === undefined || !isOnlyOnDisk) return this.#memory.entries(low, high, maxBytes);
     const cursor = this.#cursorAt(low, files);
     const { entries, reader } = cursor;
     const from = low - (reader.next - entries.length);

@@ -2,11 +2,12 @@
  * Which entries a member keeps when its data outlives its cluster, in a forced start or in a snapshot of its files.
  *
  * The stored commit index trails the acknowledged writes: a follower learns of a commit after the client does, and
- * stores it later still. So every entry counts as committed. The clients of the others got no response, and must
- * expect their writes to take effect.
+ * stores it later still. Stopping at that index would lose acknowledged writes that the member has, so every entry
+ * counts as committed. Some may never have been, but their clients got no response, and must expect that such a write
+ * can still take effect.
  *
- * The exception is an uncommitted removal of the member itself, because a removed member cannot continue. That entry
- * is dropped with all that follows it.
+ * The exception is an uncommitted removal of the member itself, because a removed member cannot continue. That entry is
+ * dropped with all that follows it.
  */
 import type { MemberId } from '../../base/ids.js';
 import { isV2 } from '../../raft/conf-change.js';

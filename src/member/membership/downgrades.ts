@@ -77,12 +77,16 @@ export class Downgrades {
     if (this.#isBusy) return;
     const { enabled, targetVersion } = this.#members.downgrade;
     if (enabled && targetVersion !== this.#seenTarget) this.#recordTarget();
-    if (enabled || this.#seenTarget === undefined || nowMs < this.#nextUndoMs) return;
+    const canceledTarget = enabled ? undefined : this.#seenTarget;
+    if (canceledTarget === undefined || nowMs < this.#nextUndoMs) return;
     this.#nextUndoMs = nowMs + retryMs;
-    this.#undo(this.#seenTarget);
+    this.#undo(canceledTarget);
   }
 
-  /** Records the target only after a read index, because log replay also passes through old, completed downgrades. */
+  /**
+   * Records the target only after a read index. A replay of the log passes through old downgrades that were completed.
+   * If we recorded one of those, we would take it for canceled, and raise a version that the operator has lowered.
+   */
   #recordTarget(): void {
     this.#isBusy = true;
     const done = (error?: ErrorName) => {

@@ -66,9 +66,11 @@ export class Publication implements RestoreListener {
 
   tick(): void {
     const { leader, term } = this.#member;
+    if (this.#state === 'published' || leader === noMember) return;
     // Ignore leader changes during a restore, because `restoreEnded` proposes again.
-    if (this.#state === 'published' || leader === noMember || this.#mode.current === 'restoring') return;
-    if ((this.#state === 'proposed' && term === this.#proposedTerm) || !this.#mayStart()) return;
+    if (this.#mode.current === 'restoring') return;
+    const isPendingInThisTerm = this.#state === 'proposed' && term === this.#proposedTerm;
+    if (isPendingInThisTerm || !this.#mayStart()) return;
     const attempt = ++this.#attempts;
     this.#state = 'proposed';
     this.#proposedTerm = term;
@@ -81,8 +83,8 @@ export class Publication implements RestoreListener {
       }),
     );
     proposeInternal(this.#member, requestField.clusterMemberAttrSet, bytes, (error) => {
-      const isLast = attempt === this.#attempts;
-      if (this.#state === 'published' || (error !== undefined && !isLast)) return;
+      const isSupersededFailure = error !== undefined && attempt !== this.#attempts;
+      if (this.#state === 'published' || isSupersededFailure) return;
       const fields = this.#fields();
       this.#state = error === undefined ? 'published' : 'idle';
       if (error !== undefined) {

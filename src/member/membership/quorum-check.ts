@@ -29,5 +29,6 @@ export function blockingMembers({ votersBefore, votersAfter, promoted, leader, s
   const isHealthy = (id: MemberId) =>
     needsFullVoter && id !== promoted ? canCommit(survey, id, leader) : hasSpace(id);
   if (haveQuorum(votersAfter, isHealthy)) return [];
-  return votersAfter.filter((id) => (survey.has(id) || id === promoted) && !isHealthy(id));
+  const mayBlock = (id: MemberId) => survey.has(id) || id === promoted;
+  return votersAfter.filter((id) => mayBlock(id) && !isHealthy(id));
 }

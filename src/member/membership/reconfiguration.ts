@@ -3,7 +3,8 @@
  * through raft. The store checks it again when it is applied, because other changes may have come first.
  *
  * Rule: a change is proposed only while this member knows of no other that is pending. Otherwise it waits, and is then
- * checked from the start, because two changes that are each safe may cost the quorum together.
+ * checked from the start. In a cluster of two, for example, adding one voter that does not run yet is safe. Two
+ * overlapping additions would each pass against the old list of members, and together cost the quorum.
  *
  * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members
  * forward them to its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. In
@@ -124,7 +125,8 @@ export class Reconfiguration {
     const match = matchOf(id);
     if (match !== undefined)
       return this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
-    // A follower may have acknowledged the addition before this leader has applied it.
+    // The followers may have committed the learner's addition, and told the client, before this leader's slow disk lets
+    // it apply that entry. So the learner is unknown only if no change is pending.
     if (!this.#postponeIfBusy(() => this.promote(id, token, waiter), waiter))
       this.#withMetrics(waiter).failed('memberNotFound');
   }
@@ -240,9 +242,11 @@ export class Reconfiguration {
   }
 
   /**
-   * Proposes a change if `validate`, which runs etcd's checks, passes. It runs first, because rejecting needs no
-   * quorum. But a change is proposed only if it passes once more after a read index, because this member's list of
-   * members may have been stale, and because a survey may take seconds.
+   * Proposes a change if it passes `validate`, which runs etcd's checks, and if the voters are healthy.
+   *
+   * `validate` first runs at once, because rejecting needs no quorum. It runs again after the survey and a read index.
+   * A member with a stalled disk applies nothing, so its list of members may have been stale. And a hanging member
+   * stretches the survey to seconds, in which another removal could pass the same checks.
    */
   #proposeIfHealthy(change: Omit<ConfChange, 'id'>, validate: () => ErrorName | undefined, waiter: ChangeWaiter): void {
     const { member, members } = this.#deps;

@@ -28,8 +28,14 @@ class FollowerState {
   awaitedIndex = 0;
   appendedMs = Number.NEGATIVE_INFINITY;
   isInBurst = false;
+  /** The notice that is held back, and when it must be sent. */
   held: Message | undefined;
   dueMs = 0;
+
+  /** Whether another append is likely to follow soon, and none of the follower's clients waits for a commit. */
+  get canWaitForCommit(): boolean {
+    return this.isInBurst && this.awaitedIndex <= this.commit;
+  }
 }
 
 export class CommitNotices {
@@ -96,7 +102,7 @@ export class CommitNotices {
       follower.appendedMs = nowMs;
       if (follower.hasForwarded) follower.awaitedIndex = newest.index;
       follower.hasForwarded = false;
-    } else if (follower.isInBurst && message.commit > follower.commit && follower.awaitedIndex <= follower.commit) {
+    } else if (message.commit > follower.commit && follower.canWaitForCommit) {
       if (follower.held === undefined) follower.dueMs = nowMs + holdMs;
       follower.held = message;
       return;
@@ -109,7 +115,8 @@ export class CommitNotices {
   #addAcknowledgement(message: Message): void {
     const before = this.#acknowledged;
     const { index, term } = message;
-    const isNeeded = index !== this.#noticeIndex || before?.index !== index || before.term !== term;
+    const isRepeat = before?.index === index && before.term === term;
+    const isNeeded = index !== this.#noticeIndex || !isRepeat;
     this.#acknowledged = before?.index === index ? undefined : message;
     if (isNeeded) this.#send(message);
   }

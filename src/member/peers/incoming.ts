@@ -33,8 +33,9 @@ export function validateMessage(
   if (!isKnownType(type)) return 'ignored Raft message of an unknown type';
   if (isLocalTarget(from) || isLocalMessage(type)) return 'rejected local Raft message from a peer';
   if (from === selfId && !mayLoopBack(type)) return 'rejected local Raft message from a peer';
-  if (message.term > termOrIndexMax || message.index > termOrIndexMax || message.commit > termOrIndexMax)
-    return 'rejected Raft message with an impossible term or index';
+  const isNearOverflow =
+    message.term > termOrIndexMax || message.index > termOrIndexMax || message.commit > termOrIndexMax;
+  if (isNearOverflow) return 'rejected Raft message with an impossible term or index';
   const { entries } = message;
   switch (type) {
     case messageType.prop:

@@ -77,7 +77,9 @@ export class PeerMessages {
     return true;
   }
 
-  /** Whether a `MsgTimeoutNow` may come from `move-leader`. Assumed for etcd, which omits that. */
+  /**
+   * Whether an operator's `move-leader` may have caused a `MsgTimeoutNow`. etcd does not say, so for etcd we assume so.
+   */
   mayBeManual({ from, context }: Message): boolean {
     return context?.length === moveLeaderContext.length || !this.#deps.world.peers.supports(from, 'chosen-leader');
   }

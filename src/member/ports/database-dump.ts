@@ -27,7 +27,7 @@ export interface DatabaseDump {
    * Registers a callback that runs if the dump is aborted because the disk needs the space that it holds. The dump must
    * not be read after that.
    */
-  whenLost(listener: () => void): void;
+  onAborted(listener: () => void): void;
   /** Ends the dump at any point, and releases its resources. The dump's creator must call this once. */
   close(): void;
 }

@@ -37,7 +37,10 @@ export const backgroundContext: RequestContext = {
   authorize: () => undefined,
 };
 
-/** Whether the client has given up. Its write must then be dropped, because it could undo its later writes. */
+/**
+ * Whether the client has given up. Its write must then be dropped. If a write that waited for a leader were proposed
+ * once one returns, it could undo the client's later writes, or release a lock that has been taken again.
+ */
 export const isContextDone = (context: RequestContext, nowMs: number): boolean =>
   context.canceled || nowMs >= context.deadlineMs;
 

@@ -59,7 +59,10 @@ export interface World {
    * values are durable. Until then, the member begins no commit and reads nothing from `values` except its sizes.
    */
   restore(index: number, done: () => void): void;
-  /** Samples the received snapshot at `index`, up to `revision`. Undefined if it is unreadable. */
+  /**
+   * Reads the row of the received snapshot at `index` that a member at `revision` can compare with its own. Returns
+   * undefined if the snapshot is unreadable.
+   */
   sampleReceivedSnapshot?(index: number, revision: number): SnapshotSample | undefined;
   /** Whether the database of the snapshot at `index` is stored. */
   hasReceivedSnapshot?(index: number): boolean;

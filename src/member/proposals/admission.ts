@@ -216,7 +216,9 @@ export function admitProposal(
   client?: Usage,
 ): InFlight | RejectionReason {
   const { ordinary, leases, urgent, bytesMax } = writes;
-  if (field === requestField.leaseGrant || (field === requestField.leaseRevoke && client !== undefined))
+  // A revocation without a client is the member's own, as for an expired lease, and counts as urgent.
+  const isClientRevocation = field === requestField.leaseRevoke && client !== undefined;
+  if (field === requestField.leaseGrant || isClientRevocation)
     return leases.bytes < bytesMax || isSmallShare(leases, bytesMax, client?.leaseBytes) ? leases : 'writesInFlight';
   if (urgentFields.has(field)) return urgent.bytes < bytesMax ? urgent : 'writesInFlight';
   if (applyGap <= applyGapMax && ordinary.bytes < writes.limitBytes) return ordinary;

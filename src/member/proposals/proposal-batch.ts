@@ -22,7 +22,9 @@ const forwardedBytesMax = 1 << 20;
  */
 const entriesPerOfferMax = 8192;
 
-/** Says of each queued entry whether a leader's reason to propose it has ended. */
+/**
+ * Returns, for each queued entry, whether the leader's reason to propose it has ended, as for a lease granted again.
+ */
 export type OutdatedCheck = (queued: readonly Bytes[]) => readonly boolean[];
 
 export class ProposalBatch {

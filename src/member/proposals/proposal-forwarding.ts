@@ -66,7 +66,10 @@ export class ProposalForwarding {
   offer(): number {
     const { node, batch, proposals, world } = this.#deps;
     const { lead, role, term } = node.raft;
-    if (lead === noMember || (term !== this.#term && !this.#tryEnterTerm(term)) || batch.isEmpty) return 0;
+    if (lead === noMember) return 0;
+    // Entering a term can put lost proposals back into the batch, so this comes before the check for an empty one.
+    const isInCurrentTerm = term === this.#term || this.#tryEnterTerm(term);
+    if (!isInCurrentTerm || batch.isEmpty) return 0;
     const nowMs = world.nowMs();
     batch.drop((id) => proposals.dropIfAbandoned(id, nowMs));
     if (role === 'leader') return this.#offerAsLeader();
@@ -141,7 +144,9 @@ export class ProposalForwarding {
 
   #mustWait({ entries }: Message): boolean {
     if (this.#isBetweenLeaders) return true;
-    // Followers may apply a committed change before the leader does, and tell their clients.
+    // Followers may apply a committed change before a leader with a slow disk does, and tell their client. If that
+    // client sends its next change at once, Raft would drop it silently, because the first still counts as pending
+    // here.
     const { role, pendingConfIndex, log } = this.#deps.node.raft;
     const isApplyingChange = role === 'leader' && log.applied < pendingConfIndex && pendingConfIndex <= log.committed;
     return isApplyingChange && entries.some(({ type }) => type !== entryType.normal);
@@ -155,7 +160,11 @@ export class ProposalForwarding {
   #step(message: Message): void {
     const { node, decisions } = this.#deps;
     const { role, term } = node.raft;
-    if (message.term !== 0 && (message.term !== term || role !== 'leader')) return;
+    // The sender resends a bound proposal once a later term has begun. If we passed it on to another term's leader, it
+    // could be applied twice.
+    const isBound = message.term !== 0;
+    const leadsItsTerm = message.term === term && role === 'leader';
+    if (isBound && !leadsItsTerm) return;
     if (node.step(message) !== undefined && role === 'leader')
       for (const _ of message.entries) decisions.record('uncommittedEntries');
   }

@@ -58,8 +58,9 @@ export class Proposals {
   *resendable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
     for (const { id, entry, waiter } of this.#pending.values()) {
       if (id >= beforeId) return;
-      if (id > afterId && entry !== undefined && waiter.context.hasClient && !waiter.context.canceled)
-        yield { id, entry };
+      if (id <= afterId || entry === undefined) continue;
+      const hasWaitingClient = waiter.context.hasClient && !waiter.context.canceled;
+      if (hasWaitingClient) yield { id, entry };
     }
   }
 

@@ -83,7 +83,10 @@ export class Proposer {
     }
   }
 
-  /** Fails timed-out writes. Only those that raft never took get `contextDeadlineExceeded`, which Go retries. */
+  /**
+   * Fails timed-out writes. Go's client retries a write after `contextDeadlineExceeded`, so only writes that raft never
+   * took get that error. Any other may still be applied, and a retry would apply it twice.
+   */
   expire(nowMs: number, hasLeader: boolean, causeOf: (startedMs: number) => ErrorName): void {
     const { batch, proposals } = this.#deps;
     const errorOf = (startedMs: number, id: number) =>

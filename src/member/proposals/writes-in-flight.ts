@@ -55,7 +55,10 @@ export class WritesInFlight {
   /** Set while the value store lags. */
   isStoreBehind = false;
   readonly #waitMsMax: number;
-  /** The minimum window length in ticks. One turn can outlast `windowMs`, and its writes apply turns later. */
+  /**
+   * The minimum window length in ticks. One turn that reads many large requests can outlast `windowMs` before any of
+   * them is applied. The member would then measure no throughput, and reject writes that it could finish in time.
+   */
   readonly #windowTicks: number;
   #windowStartMs = 0;
   #ticks = 0;

@@ -136,7 +136,9 @@ function replaceMembers(values: ValueStore, store: MembershipStore): void {
 function replayedMembers({ snapData, entries }: EtcdHistory): MembershipStore | undefined {
   if (snapData === undefined) return undefined;
   const store = snapData === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(snapData)?.members;
-  if (store === undefined || (snapData !== 'fresh' && store.list().length === 0)) return undefined;
+  if (store === undefined) return undefined;
+  const isSnapWithoutMembers = snapData !== 'fresh' && store.list().length === 0;
+  if (isSnapWithoutMembers) return undefined;
   replayMembers(store, entries);
   return store;
 }
@@ -168,7 +170,9 @@ export function withoutRejectedLearners(entries: readonly Entry[], values: Value
     const next = changes
       .slice(at + 1)
       .filter(({ nodeId, type }) => nodeId === change.nodeId && type === confChangeType.addNode);
-    if (next.length > 0 && next.every((each) => urlsOf(each).length > 0) && voters.includes(change.nodeId)) return true;
+    // A promotion has the same type as the addition of a voter, but no URLs.
+    const isAddedAsVoter = next.length > 0 && next.every((each) => urlsOf(each).length > 0);
+    if (isAddedAsVoter && voters.includes(change.nodeId)) return true;
     if (hasTrace(change.nodeId)) return false;
     // An unapplied entry counts as rejected only if a later member with the same URL has started.
     const isRepeated = (later: ConfChange) =>

@@ -80,8 +80,9 @@ export class PressureReports {
       if (id === member.memberId) continue;
       const peer = this.#peer(id);
       const isDue = peer.sent !== status || (status !== 'ok' && nowMs - peer.sentMs >= repeatMs);
-      if (!isDue || peer.isSending || peers.activeSinceMs(id) === undefined || !peers.supports(id, 'pressure'))
-        continue;
+      if (!isDue || peer.isSending) continue;
+      const canReceive = peers.activeSinceMs(id) !== undefined && peers.supports(id, 'pressure');
+      if (!canReceive) continue;
       Object.assign(peer, { sent: status, sentMs: nowMs, isSending: true });
       const path = `${pressurePrefix}${idToHex(member.memberId)}/${status}`;
       const headers = { 'x-etcd-cluster-id': idToHex(member.clusterId) };

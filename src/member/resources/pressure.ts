@@ -64,8 +64,12 @@ export const withStatus = (voters: readonly Voter[], own: MemberId, status: Spac
   voters.map((voter) => (voter.id === own ? { ...voter, status } : voter));
 
 /**
- * Whether this member must leave its disk margin free. It need not if the other voters have space. It may then fill the
- * margin, so that a peer's restart blocks no writes, and raises NOSPACE only at its reserve.
+ * Whether this member must leave its disk margin free. It need not if a quorum of the others had space when last seen.
+ *
+ * Suppose that this member's disk is at its margin, and another of three voters restarts. If this member counted as
+ * full, the restart would stop all writes. So it may fill the margin, and raises NOSPACE only at its reserve. But if
+ * the other voter left because it was full too, the disks are filling in turn, and the cluster needs the remaining
+ * space to delete data.
  */
 export function mustKeepMargin(own: MemberId, voters: readonly Voter[]): boolean {
   const isOtherWithSpace = (voter: Voter) => voter.id !== own && voter.hadSpace;
@@ -75,7 +79,8 @@ export function mustKeepMargin(own: MemberId, voters: readonly Voter[]): boolean
 
 export function ownStatusOf(own: LocalPressure): SpaceStatus {
   if (own.isWaiting) return 'waiting';
-  if (own.isExhausted || (own.disk === 'full' && own.keepsMargin)) return 'full';
+  const isStoppedAtMargin = own.disk === 'full' && own.keepsMargin;
+  if (own.isExhausted || isStoppedAtMargin) return 'full';
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
 }
 

@@ -139,7 +139,8 @@ export class ResourceMonitor {
   /** Near a limit, measures after each turn that applied entries, because peers' writes bypass admission. */
   endTurn(): void {
     const { memory, disk } = this.#levels;
-    if ((memory !== 'ok' || disk !== 'ok') && this.#deps.member.applied !== this.#measuredIndex) this.#measure();
+    const isNearLimit = memory !== 'ok' || disk !== 'ok';
+    if (isNearLimit && this.#deps.member.applied !== this.#measuredIndex) this.#measure();
   }
 
   tick(): void {
@@ -157,7 +158,8 @@ export class ResourceMonitor {
     // A deletion adds a tombstone, and so takes memory until the next compaction. It must not count as growth.
     const hasGrown = now.stateBytes > before.stateBytes && now.keys >= before.keys;
     this.#hasOutgrownMemory = this.#levels.memory === 'full' && (this.#hasOutgrownMemory || hasGrown);
-    this.#alarm.raiseIfFull(this.#voters, this.#sawWriteRequest || hasGrown || now.puts !== before.puts);
+    const hasAppliedWrite = hasGrown || now.puts !== before.puts;
+    this.#alarm.raiseIfFull(this.#voters, this.#sawWriteRequest || hasAppliedWrite);
     this.#sawWriteRequest = false;
     this.#alarm.disarmIfRecovered(() => this.#reports.voters(this.#status, reportGraceMs));
   }
@@ -185,7 +187,8 @@ export class ResourceMonitor {
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
     const voters = this.#reports.voters('ok', -absenceMsMax);
     const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
-    // During NOSPACE, the margin is not free space. It could clear the alarm before a reconnected voter replicates.
+    // During NOSPACE, the margin does not count as free space. Otherwise this member could stop reporting itself as
+    // full as soon as another voter reconnects, and the alarm would end before that voter can replicate.
     const keepsMargin = isExhausted || alarms.noSpace || mustKeepMargin(member.memberId, voters);
     this.#status = ownStatusOf({ ...own, isExhausted, keepsMargin, isWaiting: space?.isWaiting === true });
     this.#voters = withStatus(voters, member.memberId, this.#status);

@@ -43,8 +43,10 @@ export class SpaceAlarm {
     const { member, alarms } = this.#deps;
     const isClusterFull = clusterStatusOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
-    if (!isClusterFull || this.#awaitsWrite || !this.#isResponsible) return;
-    // Skip the alarm if too few voters can write to commit it. It would arrive only after the shortage.
+    const needsAlarm = isClusterFull && !this.#awaitsWrite;
+    if (!needsAlarm || !this.#isResponsible) return;
+    // If too few voters can write, the alarm cannot be committed now. It would be committed just when a quorum has
+    // space again, and stop the writes for no reason.
     if (!hasQuorum(voters, ({ status }) => status !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
     const fullVoter = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
@@ -63,7 +65,9 @@ export class SpaceAlarm {
   disarmIfRecovered(voters: () => readonly Voter[]): void {
     const { alarms, log } = this.#deps;
     const [id] = alarms.autoDisarmMembers;
-    if (id === undefined || this.#isProposing || !this.#isResponsible || !hasRecovered(voters())) return;
+    if (id === undefined || this.#isProposing) return;
+    const shouldDisarm = this.#isResponsible && hasRecovered(voters());
+    if (!shouldDisarm) return;
     log.info('a quorum has room again; disarming alarm', { 'member-id': idToHex(id) });
     this.#propose(AlarmAction.DEACTIVATE, id);
   }

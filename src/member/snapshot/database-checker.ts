@@ -22,6 +22,9 @@ import { decodeConfState } from '../records/conf-state-record.js';
 import { validateConfState } from '../records/etcd-membership.js';
 import type { DatabaseSink } from './database-import.js';
 
+const isMembershipBucket = (bucket: string) =>
+  bucket === buckets.members || bucket === buckets.membersRemoved || bucket === buckets.cluster;
+
 export class DatabaseChecker implements DatabaseSink {
   /** The first error that was found. */
   error: string | undefined;
@@ -43,10 +46,10 @@ export class DatabaseChecker implements DatabaseSink {
 
   append(main: number, _sub: number, tombstone: boolean, value: Bytes): void {
     const kv = this.#kv;
-    if (kv.decode(value, 0, value.length) !== decodeFailure.none) this.error ??= `revision ${main} is no KeyValue`;
     // A restore with a revision bump leaves an entry without a value, in etcd as well as here.
-    else if (!tombstone && value.length > 0 && kv.modRevision !== main)
-      this.error ??= `revision ${main} says that it is ${kv.modRevision}`;
+    const isPut = !tombstone && value.length > 0;
+    if (kv.decode(value, 0, value.length) !== decodeFailure.none) this.error ??= `revision ${main} is no KeyValue`;
+    else if (isPut && kv.modRevision !== main) this.error ??= `revision ${main} says that it is ${kv.modRevision}`;
   }
 
   setRecord(bucket: string, key: Bytes, value: Bytes): void {
@@ -69,8 +72,7 @@ export class DatabaseChecker implements DatabaseSink {
   #read(bucket: string, key: Bytes, value: Bytes): void {
     if (bucket === buckets.lease) decodeLease(value);
     else if (bucket === buckets.alarm) decodeAlarm(key);
-    else if (bucket === buckets.members || bucket === buckets.membersRemoved || bucket === buckets.cluster)
-      this.#members.load(bucket, text(key), value);
+    else if (isMembershipBucket(bucket)) this.#members.load(bucket, text(key), value);
     else if (bucket === buckets.meta) {
       if (equalBytes(key, confStateKey)) this.#confState = decodeConfState(value);
       else if (equalBytes(key, scheduledCompactionKey) || equalBytes(key, finishedCompactionKey)) decodeRevision(value);

@@ -52,7 +52,7 @@ export function beginDump(values: ValueStore, at: DumpPosition): DatabaseDump {
 
 type DumpedBucket = EtcdBucket | typeof buckets.v2;
 const dumpedBuckets: readonly DumpedBucket[] = [...etcdBuckets, buckets.v2];
-/** These buckets may have millions of records. */
+/** The buckets that `plan` copies into `CopiedRecords`, because they may have millions of records. */
 const copiedBuckets = [buckets.lease, buckets.v2] as const;
 type Copies = { readonly [Name in (typeof copiedBuckets)[number]]: CopiedRecords };
 
@@ -84,10 +84,10 @@ class ValuesDump implements DatabaseDump {
   #hasRevisions = true;
   #isComplete = false;
   #closed = false;
-  #onLost = () => {};
+  #abortListener = () => {};
 
   constructor(values: ValueStore, at: DumpPosition) {
-    const view = values.view(() => this.#onLost());
+    const view = values.view(() => this.#abortListener());
     this.#view = view;
     this.index = at.index;
     this.term = at.term;
@@ -120,8 +120,8 @@ class ValuesDump implements DatabaseDump {
     return writer.take();
   }
 
-  whenLost(listener: () => void): void {
-    this.#onLost = listener;
+  onAborted(listener: () => void): void {
+    this.#abortListener = listener;
   }
 
   close(): void {
@@ -150,7 +150,9 @@ class ValuesDump implements DatabaseDump {
         if (bucket === buckets.lease || compareBytes(key, v2TakenKey) !== 0) this.#copies[bucket].add(key, value);
       });
     }
-    // Stamps the v2 store with its index. A higher applied index reveals a sender that no longer updates the store.
+    // Record the index at which the v2 store was dumped. An etcd member that installs this dump keeps the v2 records
+    // but never updates them, and may later send them on in its own snapshot. The receiver then finds an applied index
+    // above this one, and knows that the records are stale.
     const { v2 } = this.#copies;
     if (v2.end > 0) v2.add(v2TakenKey, uint64Bytes(this.index));
     if (this.#hasRevisions) this.#view.closeRecords();

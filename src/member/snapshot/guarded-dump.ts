@@ -4,14 +4,14 @@ import type { DatabaseDump } from '../ports/database-dump.js';
 import type { ErrorBoundary } from '../ports/error-boundary.js';
 
 export function guardedDump(dump: DatabaseDump, boundary: ErrorBoundary): DatabaseDump {
-  let onLost = () => {};
-  let isLost = false;
+  let abortListener = () => {};
+  let isAborted = false;
   const guarded = <T>(read: () => T, fallback: T): T => {
     const result = boundary.run(() => ({ value: read() }));
     if (result !== undefined) return result.value;
-    const isFirst = !isLost;
-    isLost = true;
-    if (isFirst) onLost();
+    const isFirst = !isAborted;
+    isAborted = true;
+    if (isFirst) abortListener();
     return fallback;
   };
   const { index, term, revision, confState } = dump;
@@ -26,9 +26,9 @@ export function guardedDump(dump: DatabaseDump, boundary: ErrorBoundary): Databa
     omitRevisions: () => dump.omitRevisions(),
     plan: (bytes) => guarded(() => dump.plan(bytes), false),
     next: (bytes) => guarded(() => dump.next(bytes), noBytes),
-    whenLost(listener) {
-      onLost = listener;
-      dump.whenLost(listener);
+    onAborted(listener) {
+      abortListener = listener;
+      dump.onAborted(listener);
     },
     close: () => dump.close(),
   };

@@ -175,8 +175,9 @@ export class IncomingSnapshots {
     transfer.phase = 'open';
     const removals = this.#removeUnused(stored, raft);
     // If value files did not fit, do not wait for space. The sender retries in etcd's format, which may be smaller.
-    if (raft === undefined || database === undefined || database.term === 0 || database.term < raft.term)
-      return removals;
+    if (raft === undefined || database === undefined) return removals;
+    const isFromCurrentLeader = database.term !== 0 && database.term >= raft.term;
+    if (!isFromCurrentLeader) return removals;
     const wasAlone = !hasSharedDisk && removals.length === 0 && !stored.some(({ index }) => isInUse(index, raft));
     const waiting = wasAlone && database.index > raft.committed ? this.#waitForSpace(database) : [];
     return [...removals, ...waiting, { do: 'reportPosition', to: transfer.from, term: database.term }];
@@ -199,7 +200,8 @@ export class IncomingSnapshots {
   #ignoreBelow(newestTerm: number): TransferEffect[] {
     return this.#all.flatMap((transfer) => {
       const term = transfer.database?.term ?? 0;
-      if (transfer.phase !== 'database' || term === 0 || term >= newestTerm) return [];
+      const isFromOldLeader = term !== 0 && term < newestTerm;
+      if (transfer.phase !== 'database' || !isFromOldLeader) return [];
       transfer.phase = 'open';
       return { do: 'ignore', id: transfer.id };
     });
@@ -248,9 +250,12 @@ const isInUse = (index: number, { heldIndex, durableIndex, committed }: RaftPosi
 const missedBytesMin = 256 << 20;
 
 /**
- * Whether to delay the response to an etcd leader's snapshot POST. etcd keeps its log only until 30 s after the
- * response, but a long install needs the entries that did not fit in this member's memory. They use the leader's
- * memory, so the delay ends once they exceed a new snapshot's size. Quorate leaders keep them on disk anyway.
+ * Whether to delay the response to an etcd leader's snapshot POST.
+ *
+ * etcd keeps its log for only 30 s after that response. If the installation takes longer, and the entries since then do
+ * not fit in this member's memory, the leader compacts them, and has to send another snapshot. Delaying the response
+ * makes it keep them. They use the leader's memory, so the delay ends once they exceed the size of a new snapshot. A
+ * Quorate leader needs no delay, because it keeps them on disk.
  */
 export function shouldDelayEtcdResponse(databaseBytes: number, raft: RaftPosition | undefined): boolean {
   const missedBytes = raft?.heldIndex === undefined ? raft?.missedBytes : 0;

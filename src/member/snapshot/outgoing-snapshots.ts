@@ -97,6 +97,8 @@ export class OutgoingSnapshots {
     }
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
+    // Raft would otherwise continue after its own, older snapshot. If the entries in between could not be read, it
+    // would send a second snapshot while the follower installs the first.
     if (message.term !== 0) this.#deps.onReplaced(to, index);
     const startedMs = world.nowMs();
     const fields = { from: idToHex(message.from), to: idToHex(to), 'snapshot-index': index };

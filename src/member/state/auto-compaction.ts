@@ -61,9 +61,8 @@ export class AutoCompactionTask {
   #compactable(samples: readonly Sample[]): Sample[] {
     const { store } = this.#deps;
     const compacted = Math.max(store.compactedRevision, 1);
-    return samples.filter(
-      ({ revision }, i) => compacted < revision && revision <= store.revision && revision !== samples[i - 1]?.revision,
-    );
+    const isInStore = (revision: number) => compacted < revision && revision <= store.revision;
+    return samples.filter(({ revision }, i) => isInStore(revision) && revision !== samples[i - 1]?.revision);
   }
 
   #load(): Sample[] {

@@ -181,8 +181,10 @@ export class StateCommitter {
   tick(nowMs: number): void {
     // A snapshot that came due while another was being taken must not wait for the next write.
     const isOverdue = this.#isSnapshotStale || this.#durableIndex - this.#snapshotIndex >= this.#limits.snapshotCount;
-    if (isOverdue && this.#committedPosition !== undefined && !this.#paused) this.#snapshot(this.#committedPosition);
-    if (nowMs < this.#commitAtMs && !this.#isDue && this.#world.values.space?.wantsSnapshot !== true) return;
+    const snapshotPosition = this.#paused ? undefined : this.#committedPosition;
+    if (isOverdue && snapshotPosition !== undefined) this.#snapshot(snapshotPosition);
+    const shouldCommit = nowMs >= this.#commitAtMs || this.#isDue || this.#world.values.space?.wantsSnapshot === true;
+    if (!shouldCommit) return;
     this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
     this.commit();
   }
@@ -200,7 +202,8 @@ export class StateCommitter {
   /** Starts to commit the applied state, unless a commit is in progress or nothing has changed. */
   commit(done: () => void = () => {}): void {
     this.#waitsForEntry = this.#state.isPartlyApplied;
-    if (this.#committing || this.#paused || this.#waitsForEntry) return;
+    const isBlocked = this.#committing || this.#paused || this.#waitsForEntry;
+    if (isBlocked) return;
     if (this.#state.changes === this.#recordedChanges) return done();
     const startedMs = this.#world.nowMs();
     this.committingSinceMs = startedMs;
@@ -338,7 +341,8 @@ export class StateCommitter {
     const { dataBytes } = storage;
     // Keep the newest entries for history checks. Evict only once raft has a snapshot to send if a file read fails.
     const newestBytes = (inMemoryShare * this.#limits.logBytesMax) / 2;
-    if (this.#retained.hasFiles && this.#snapshotIndex > 0 && dataBytes > 2 * newestBytes)
+    const canEvict = this.#retained.hasFiles && this.#snapshotIndex > 0;
+    if (canEvict && dataBytes > 2 * newestBytes)
       this.#retained.moveToDisk(
         Math.min(
           index,

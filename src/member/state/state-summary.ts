@@ -17,6 +17,10 @@ export interface StateStats {
 
 type SummarizedState = Pick<ReplicatedState, 'store' | 'auth' | 'leases' | 'members' | 'v2'>;
 
+/**
+ * Reports figures about the replicated state. While a snapshot is being installed, it reports those from before,
+ * because the half-loaded store would show revision 1 in headers and metrics.
+ */
 export class StateSummary {
   readonly #state: SummarizedState;
   #beforeInstall: StateStats | undefined;

@@ -68,7 +68,8 @@ export class ClockCheck {
     let isVerified = false;
     const compare = (id: MemberId, onEnd: (result: undefined) => void) => {
       const onCompared = (isCompared: boolean) => {
-        if (isCompared && !isVerified && this.status.isTrusted) {
+        const mayDecide = isCompared && !isVerified;
+        if (mayDecide && this.status.isTrusted) {
           isVerified = true;
           done(true);
         }
@@ -83,9 +84,10 @@ export class ClockCheck {
   /** Requests a peer's status, and records its time. `isCompared` says whether the response has updated `status`. */
   query(id: MemberId, done: (response: PeerResponse | undefined, isCompared: boolean) => void): void {
     const sentMs = this.#deps.readClocks().monotonicMs;
-    this.#deps.peers.request(id, getRequest(peerStatusPath, peerTimeoutMs), (response) =>
-      done(response, response !== undefined && response.status < 500 && this.#record(id, sentMs, timeIn(response))),
-    );
+    this.#deps.peers.request(id, getRequest(peerStatusPath, peerTimeoutMs), (response) => {
+      const hasResponded = response !== undefined && response.status < 500;
+      done(response, hasResponded && this.#record(id, sentMs, timeIn(response)));
+    });
   }
 
   #record(id: MemberId, sentMs: number, wallMs: number | undefined): boolean {
@@ -103,5 +105,6 @@ const timeMsMax = 8e15;
 
 function timeIn(response: PeerResponse): number | undefined {
   const { nowMs } = Object(jsonOf(response));
-  return Number.isSafeInteger(nowMs) && nowMs >= 0 && nowMs <= timeMsMax ? nowMs : undefined;
+  const isValidTime = Number.isSafeInteger(nowMs) && nowMs >= 0 && nowMs <= timeMsMax;
+  return isValidTime ? nowMs : undefined;
 }

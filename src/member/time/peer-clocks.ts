@@ -36,7 +36,8 @@ export class PeerClocks {
     for (const [other, clock] of this.#clocks) if (receivedMs - clock.sentMs > readingTtlMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
     else {
-      // If a peer's clock jumps ahead, this machine may have been suspended, which invalidates all earlier offsets.
+      // If a peer's clock seems to jump ahead, this machine may have been suspended, and its monotonic clock stopped.
+      // The earlier offsets of all peers would then agree with a local clock that is behind, so discard them.
       const hasJumped = wallMs - receivedMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
       if (hasJumped) for (const [other, clock] of this.#clocks) if (clock.sentMs < sentMs) this.#clocks.delete(other);
       if (receivedMs - sentMs > roundTripMsMax && !hasJumped) return;
@@ -46,8 +47,11 @@ export class PeerClocks {
   }
 
   /**
-   * Decides whether the local clock can be trusted. A sole voter needs no peer readings. `reporting` is the number of
-   * peers that could be asked: two of five voters that share a wrong clock must not confirm each other meanwhile.
+   * Decides whether the local clock can be trusted. A sole voter needs no peer readings.
+   *
+   * `reporting` is the number of peers that could be asked. The clock needs a majority of those too, and not only of
+   * the readings so far. Otherwise two of five voters that share a wrong clock would confirm each other, for as long as
+   * they had asked nobody else.
    */
   status({ wallMs, monotonicMs }: ClockReading, isOnlyVoter: boolean, reporting = 0): ClockStatus {
     const unknown = { isTrusted: false, earliestMs: 0, latestMs: wallMs };

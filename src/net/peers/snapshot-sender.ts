@@ -150,7 +150,7 @@ class Transfer {
   }
 
   start(http: PeerHttp, address: PeerAddress | undefined): void {
-    this.#dump.whenLost(() => this.end('the snapshot was aborted to free disk space'));
+    this.#dump.onAborted(() => this.end('the snapshot was aborted to free disk space'));
     if (address === undefined) return this.end('the peer has no known URL');
     const plan = () => {
       if (this.#ended) return;

@@ -55,7 +55,7 @@ export class SnapshotTransfer {
     this.#fromEpoch = link.from.epoch;
     this.#toEpoch = link.to.epoch;
     if (snapshot.files !== undefined) snapshot.dump.omitRevisions();
-    snapshot.dump.whenLost(() => this.#end('failed'));
+    snapshot.dump.onAborted(() => this.#end('failed'));
     this.#inSender(link.latencyMs(), () => this.#plan());
     this.#tick();
   }

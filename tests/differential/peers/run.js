@@ -269,7 +269,7 @@ function sendDump(place, message, bytes, cutAt = -1, atCut = () => {}) {
       at += piece.length;
       return piece;
     },
-    whenLost() {},
+    onAborted() {},
     close() {},
   };
   return new Promise((resolve) => place.transport.sendSnapshot(theirs, message, dump, resolve));

@@ -52,7 +52,7 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
   return [
     // Dates writes: makes a linearizable read every 1.5 s, which a leader sends with the heartbeat below. Compares clocks
     // with one peer as often while there are writes.
-    { run: (nowMs) => services.dater.tick(nowMs) },
+    { run: (nowMs) => services.timeRecorder.tick(nowMs) },
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { duringInstall: true, run: () => member.tick() },
     // A read replica drops a leader that has been silent for an election timeout.

@@ -161,7 +161,7 @@ export class Server {
   #endTurn(): boolean {
     const { member, hub, restorer, store, resources } = this.assembled;
     member.endTurn();
-    this.services.dater.endTurn();
+    this.services.timeRecorder.endTurn();
     resources.endTurn();
     this.services.shares.endTurn();
     hub.endTurn();
@@ -231,7 +231,7 @@ export class Server {
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */
   finish(done: () => void): void {
     // A stop does not wait for the peers' clocks, so the times of its last second may be left to the other members.
-    if (this.assembled.clockCheck.isOnlyVoter) this.services.dater.settle(() => {});
+    if (this.assembled.clockCheck.isOnlyVoter) this.services.timeRecorder.settle(() => {});
     this.#runUnlessHalted(done, () => this.assembled.committer.finish(done));
   }
 

@@ -11,7 +11,7 @@ import type { TaskQueue } from '../base/tasks/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
 import { Renewers } from '../lease/renewers.js';
 import { HistoryLookup } from '../member/history/history-lookup.js';
-import { WriteDater } from '../member/history/write-dater.js';
+import { WriteTimeRecorder } from '../member/history/write-time-recorder.js';
 import { PeerLessor } from '../member/leases/peer-lessor.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
 import { Admission, AdmissionDecisions } from '../member/proposals/admission.js';
@@ -134,8 +134,8 @@ export function memberServices(
   });
   const mayHaveEtcd = () =>
     members.list().some(({ id }) => id !== member.memberId && !assembled.peers.supports(id, 'pressure'));
-  const dater = new WriteDater(assembled);
-  const historyLookup = new HistoryLookup({ ...assembled, dater, taskQueue });
+  const timeRecorder = new WriteTimeRecorder(assembled);
+  const historyLookup = new HistoryLookup({ ...assembled, timeRecorder, taskQueue });
   const services = new Map([
     ...authMethods({
       responder,
@@ -232,7 +232,7 @@ export function memberServices(
     leaders: leaderMonitor,
     etcdChecks: new EtcdChecks(hashDeps, assembled.options.corruptCheckMs),
     hashCheck,
-    dater,
+    timeRecorder,
     historyLookup,
     localLogins,
     v2Root,

@@ -14,7 +14,7 @@ function depsOf(history: WriteHistory, taskQueue: TaskQueue): HistoryLookupDeps 
   const deps: Partial<HistoryLookupDeps> = {
     history,
     taskQueue,
-    dater: { settle: (done) => done(), checkOrder: () => true },
+    timeRecorder: { settle: (done) => done(), checkOrder: () => true },
     store: { compactedRevision: 0 },
     mode: { current: 'running' },
     boundary: { run: (action) => action() },
@@ -99,7 +99,7 @@ test('the revision of this moment is found although writes arrive before each se
   };
   write();
   const confirmingRead = { read: (done: (isConfirmed: boolean) => void) => done(true) };
-  const deps = { ...depsOf(history, taskQueue), dater: { settle, checkOrder: () => true }, confirmingRead };
+  const deps = { ...depsOf(history, taskQueue), timeRecorder: { settle, checkOrder: () => true }, confirmingRead };
   new HistoryLookup(deps).localRevisionAt(nowMs, { ended: false }, ({ revision }) => {
     found = revision;
   });

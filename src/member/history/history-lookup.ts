@@ -18,8 +18,8 @@ import { fanOut, type Peers } from '../ports/peers.js';
 import type { ConfirmingRead } from '../time/confirming-read.js';
 import { type Author, leaseEnded } from './run-codecs.js';
 import { searchTime, type TimeSearch } from './time-search.js';
-import type { WriteDater } from './write-dater.js';
 import type { WriteHistory } from './write-history.js';
+import type { WriteTimeRecorder } from './write-time-recorder.js';
 
 export const peerWritesPath = '/quorate/history/writes';
 export const peerRevisionAtPath = '/quorate/history/revision-at';
@@ -37,7 +37,7 @@ export interface HistoryLookupDeps {
   readonly taskQueue: Pick<TaskQueue, 'start' | 'pauses'>;
   readonly member: { nowMs(): number };
   readonly history: WriteHistory;
-  readonly dater: Pick<WriteDater, 'settle' | 'checkOrder'>;
+  readonly timeRecorder: Pick<WriteTimeRecorder, 'settle' | 'checkOrder'>;
   readonly store: { readonly compactedRevision: number };
   readonly confirmingRead: Pick<ConfirmingRead, 'read'>;
   readonly members: Pick<MembershipStore, 'list'>;
@@ -129,11 +129,11 @@ export class HistoryLookup {
   }
 
   #search(timeMs: number, caller: LookupCaller, done: (found: TimeSearch) => void): void {
-    const { history, dater, store } = this.#deps;
+    const { history, timeRecorder, store } = this.#deps;
     // Later revisions may have no time yet when the search runs.
     const latest = history.revision;
     function* steps() {
-      if (!dater.checkOrder()) return notFound;
+      if (!timeRecorder.checkOrder()) return notFound;
       const stored = { oldest: Math.max(1, store.compactedRevision), latest };
       return yield* searchTime(history.times, timeMs, stored);
     }
@@ -142,7 +142,7 @@ export class HistoryLookup {
 
   /** Records the pending times, and then runs the steps as a task of the caller. Reports undefined if that is cut off. */
   #read<Result>(steps: () => Work<Result>, caller: LookupCaller, done: (found: Result | undefined) => void): void {
-    this.#deps.dater.settle(() => this.#deps.taskQueue.start(this.#slices(steps(), caller, done), caller.usage));
+    this.#deps.timeRecorder.settle(() => this.#deps.taskQueue.start(this.#slices(steps(), caller, done), caller.usage));
   }
 
   *#slices<Result>(steps: Work<Result>, caller: LookupCaller, done: (found: Result | undefined) => void): Slices {

@@ -2,9 +2,9 @@
  * Remembers who wrote each revision, and when, until it is compacted. This is local to a member: entries, hashes and
  * snapshots do not contain it, so a member knows nothing of the revisions that it got from a snapshot.
  *
- * Authors are committed together with their revisions. Times are added later, by `write-dater.ts`.
+ * Authors are committed together with their revisions. Times are added later, by `write-time-recorder.ts`.
  *
- * Rule: whatever is recorded is true. What is in doubt is left out.
+ * Rule: an author or a time that may be wrong is not recorded, so a lookup can have gaps, but no errors.
  */
 
 import type { Bytes } from '../../base/bytes.js';

@@ -34,6 +34,7 @@ export class SpaceAlarm {
     this.#logLocalShortage = logOwnCause;
   }
 
+  /** Whether this member decides on the alarm: it leads, or its leader does not announce that it handles shortages. */
   get #isResponsible(): boolean {
     const { member, peers } = this.#deps;
     return member.isLeader || (member.leader !== noMember && !peers.supports(member.leader, 'room'));

@@ -92,7 +92,8 @@ export function gatherAgreement(
   const compare = (rest: readonly Row[]): void => {
     const rows: readonly Row[] = rest.length > 0 ? rest : (pages.next().value ?? []);
     const [from, last] = [rows[0], rows.at(-1)];
-    if (from === undefined || last === undefined) return done(differs && newest !== 'forked' ? 'differs' : newest);
+    const hasComparedAll = from === undefined || last === undefined;
+    if (hasComparedAll) return done(differs && newest !== 'forked' ? 'differs' : newest);
     fetch(id, { from, to: successorOf(last) }, (reply) => {
       const end = reply?.isComplete === true ? last : reply?.rows.at(-1);
       const coversAnyRow = end !== undefined && compareRevisions(end, from) >= 0;

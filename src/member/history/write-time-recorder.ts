@@ -1,5 +1,5 @@
 /**
- * Dates the revisions that this member applies. A time is a pair of bounds:
+ * Records when each revision that this member applies was written. Entries have no timestamps, so a time is two bounds:
  *
  *     not before    when the last confirming read began that was confirmed before the revision was applied
  *     not after     the end of the turn that applied it
@@ -35,7 +35,7 @@ const checkEveryMs = 1500;
 /** At least a minute of writes. Beyond that, the oldest unchecked times are given up. */
 const uncheckedRunsMax = 600;
 
-export interface WriteDaterDeps {
+export interface WriteTimeRecorderDeps {
   readonly history: WriteHistory;
   readonly log: Pick<Logger, 'warn'>;
   readonly confirmingRead: Pick<ConfirmingRead, 'listeners' | 'refresh'>;
@@ -56,8 +56,8 @@ interface UncheckedRun {
   openUntilMs: number;
 }
 
-export class WriteDater {
-  readonly #deps: WriteDaterDeps;
+export class WriteTimeRecorder {
+  readonly #deps: WriteTimeRecorderDeps;
   readonly #history: WriteHistory;
   #unchecked: UncheckedRun[] = [];
   #datedRevision: number;
@@ -66,7 +66,7 @@ export class WriteDater {
   /** When the clock was first seen behind the newest record, since it last jumped. */
   #behindSince: ClockReading | undefined;
 
-  constructor(deps: WriteDaterDeps) {
+  constructor(deps: WriteTimeRecorderDeps) {
     this.#deps = deps;
     this.#history = deps.history;
     this.#datedRevision = deps.history.revision;

@@ -3,8 +3,8 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { ClockReading } from '../time/clock-reading.js';
-import { WriteDater } from './write-dater.js';
 import { WriteHistory } from './write-history.js';
+import { WriteTimeRecorder } from './write-time-recorder.js';
 
 class Scene {
   nowMs = 0;
@@ -15,7 +15,7 @@ class Scene {
   readonly #listeners = new Set<(began: ClockReading) => void>();
   readonly #readClocks = () => ({ wallMs: this.nowMs + this.offsetMs, monotonicMs: this.nowMs });
   readonly #compare = (done: (isTrusted: boolean) => void) => this.comparisons.push(done);
-  readonly dater = new WriteDater({
+  readonly timeRecorder = new WriteTimeRecorder({
     history: this.history,
     log: { warn: (text) => this.warnings.push(text) },
     confirmingRead: { listeners: this.#listeners, refresh() {} },
@@ -33,11 +33,11 @@ class Scene {
   writeAt(nowMs: number): void {
     this.nowMs = nowMs;
     this.history.wrote(this.history.revision + 1, '');
-    this.dater.endTurn();
+    this.timeRecorder.endTurn();
   }
 
   compare(isTrusted: boolean): void {
-    this.dater.settle(() => {});
+    this.timeRecorder.settle(() => {});
     this.comparisons.pop()?.(isTrusted);
   }
 
@@ -61,7 +61,7 @@ test('a comparison covers only the writes before it', () => {
   const scene = new Scene();
   scene.confirm();
   scene.writeAt(10);
-  scene.dater.tick(10);
+  scene.timeRecorder.tick(10);
   scene.writeAt(20);
   scene.comparisons.pop()?.(true);
   scene.compare(false);
@@ -91,7 +91,7 @@ function afterWrongClock(errorMs: number): Scene {
     scene.writeAt(nowMs);
     scene.compare(true);
     scene.offsetMs += stepMs;
-    scene.dater.tick(nowMs);
+    scene.timeRecorder.tick(nowMs);
   }
   scene.confirm();
   scene.writeAt(3000);
@@ -102,24 +102,24 @@ function afterWrongClock(errorMs: number): Scene {
 test('a clock that is behind the records adds none, and costs none once it is corrected', () => {
   const scene = afterWrongClock(-60_000);
   deepEqual(scene.timesOf(2, 3, 4), ['1000000 1001000', '?', '1002000 1003000']);
-  equal(scene.dater.checkOrder(), true);
+  equal(scene.timeRecorder.checkOrder(), true);
 });
 
 test('records that are ahead of the clock stop the search, and are deleted before they look plausible', () => {
   const scene = afterWrongClock(60_000);
-  equal(scene.dater.checkOrder(), false);
+  equal(scene.timeRecorder.checkOrder(), false);
   equal(scene.warnings.length, 1);
   scene.writeAt(70_000);
   scene.compare(true);
   deepEqual(scene.timesOf(2, 3, 4, 5), ['1000000 1001000', '?', '?', '1002000 1070000']);
-  equal(scene.dater.checkOrder(), true);
+  equal(scene.timeRecorder.checkOrder(), true);
 });
 
 test('clocks are compared every 1.5 s while there are writes, and otherwise never', () => {
   const scene = new Scene();
   for (let nowMs = 0; nowMs < 10_000; nowMs += 100) {
     if (nowMs < 3000) scene.writeAt(nowMs);
-    scene.dater.tick(nowMs);
+    scene.timeRecorder.tick(nowMs);
     scene.comparisons.at(-1)?.(true);
   }
   equal(scene.comparisons.length, 3);

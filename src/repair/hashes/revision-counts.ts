@@ -59,8 +59,8 @@ export function collectHashes(deps: RevisionCountDeps, query: HashQuery, done: (
   const { member, members, peers } = deps;
   const targets = members
     .list()
-    .filter(({ id }) => id !== member.memberId && peers.activeSinceMs(id) !== undefined)
-    .filter(({ isLearner }) => withLearners || !isLearner);
+    .filter(({ isLearner }) => withLearners || !isLearner)
+    .filter(({ id }) => id !== member.memberId && peers.activeSinceMs(id) !== undefined);
   const finish = (found: Hashes) => {
     const hashOf = (id: MemberId) => (id === member.memberId ? own.hash : found.get(id));
     const hashes = members.list().map(({ id, isLearner }) => ({ id, isLearner, hash: hashOf(id) }));

@@ -43,6 +43,6 @@ export function formatted(printable: Printable, format: Format): Text {
   }
 }
 
-function unsupported(format: Format): never {
+export function unsupported(format: Format): never {
   throw badFeature(`${format} not supported as output format`);
 }

@@ -21,6 +21,7 @@ import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { keyRange } from './key-range.js';
+import { messageLayouts, type PairList, printRange, textFormats } from './pair-list.js';
 import { type PairStyle, pairText } from './pair-text.js';
 import { revisionAt } from './write-history.js';
 
@@ -67,20 +68,36 @@ export const getCommand: Command = {
   flags: getFlags,
   run: inSession(async (session) => {
     const given = getRequest(session.args, session.flags);
-    const style = pairStyleOf(session);
+    const valueOnly = session.isOn('print-value-only');
+    const style = { ...pairStyleOf(session), valueOnly };
     const request = session.isGiven('time') ? { ...given, revision: await chosenRevision(session) } : given;
+    if (canReadInPages(session, request) && (!valueOnly || session.format === 'simple'))
+      return printRange(session, request, {
+        caller: session,
+        format: (response) => formatRange(response, style),
+        layOut: (response) => layOutRange(response, style),
+      });
     const response = await (session.isOn('stream')
       ? streamedRange(session, request)
       : session.call(kvService.range, request));
-    const valueOnly = session.isOn('print-value-only');
     if (session.isOn('count-only') && session.format !== 'fields')
       throw badArguments('--count-only is only for `--write-out=fields`');
     if (valueOnly && session.format !== 'simple')
       throw badArguments('print-value-only is only for `--write-out=simple`');
     if (session.isOn('tree')) session.show({ simple: () => treeText(response.kvs, !session.isOn('keys-only')) });
-    else session.show(formatRange(response, { ...style, valueOnly }));
+    else session.show(formatRange(response, style));
   }),
 };
+
+function canReadInPages(session: Session, request: Init<RangeRequest>): boolean {
+  const { rangeEnd, limit, sortOrder, sortTarget, countOnly } = request;
+  const bounds = [request.minModRevision, request.maxModRevision, request.minCreateRevision, request.maxCreateRevision];
+  // To sort or filter, a server reads the whole range for each page.
+  const isPlainRange = Boolean(rangeEnd?.length) && ![limit, sortOrder, sortTarget, countOnly, ...bounds].some(Boolean);
+  // `--max-recv-bytes` limits the size of the whole result.
+  const needsOneResponse = session.isOn('stream') || session.isOn('tree') || session.number('max-recv-bytes') > 0;
+  return isPlainRange && !needsOneResponse;
+}
 
 /** Returns the revision for `--time`, and prints it to standard error. */
 async function chosenRevision(session: Session): Promise<number> {
@@ -154,16 +171,21 @@ async function streamedRange(session: Session, request: Init<RangeRequest>): Pro
   return merged;
 }
 
-export function formatRange(response: RangeResponse, style: PairStyle): Printable {
-  const { header, kvs, more, count } = response;
-  return {
-    simple: () => kvs.map((pair) => pairText(pair, style)),
-    fields: () => [
-      headerFields(header, style.isHex),
-      ...kvs.map((pair) => pairFields('', pair, style.isHex)),
-      field('More', more),
-      field('Count', count),
-    ],
-    ...messageFormats(RangeResponse, response),
-  };
-}
+export const formatRange = (response: RangeResponse, style: PairStyle): Printable => ({
+  ...textFormats(layOutRange(response, style), response.kvs),
+  ...messageFormats(RangeResponse, response),
+});
+
+const layOutRange = ({ header, more, count }: RangeResponse, style: PairStyle): PairList => ({
+  simple: () => ({ pair: (pair) => pairText(pair, style) }),
+  fields: () => ({
+    before: headerFields(header, style.isHex),
+    pair: (pair) => pairFields('', pair, style.isHex),
+    after: [field('More', more), field('Count', count)],
+  }),
+  ...messageLayouts(RangeResponse, {
+    before: { header },
+    withPair: (pair) => ({ kvs: [pair] }),
+    after: { more, count },
+  }),
+});

@@ -3,7 +3,6 @@
 import type { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { type Bytes, plainBytes } from '../../base/bytes.js';
-import { Slab } from '../../base/collections/slab.js';
 import { idToHex } from '../../base/ids.js';
 import { timerDelayMs } from '../../base/timers/timer-limit.js';
 import { AppendOrder } from '../../wire/peer/append-order.js';
@@ -137,7 +136,6 @@ class StreamConnection {
   readonly #timer: NodeJS.Timeout;
   readonly #order: AppendOrder;
   readonly #dialAbort = new AbortController();
-  readonly #chunks = new Slab(16 * 1024);
   #socket: Socket | undefined;
   #gapTimer: NodeJS.Timeout | undefined;
   #gapSinceMs = 0;
@@ -155,8 +153,10 @@ class StreamConnection {
     this.#timer = setTimeout(() => this.#end(`dial tcp ${address.authority}: i/o timeout`), deps.dialTimeoutMs);
     const dialer = new HttpDialer(address, { dialing: deps.dialing });
     const callback = (length: number) => {
-      // Copy out of the shared buffer, because decoded entries keep references to their chunk.
-      if (this.#socket !== undefined) this.#receive(this.#chunks.copy(input, 0, length));
+      if (this.#socket === undefined) return true;
+      // The reader keeps the parts of an incomplete head. After that, the decoder copies only what it keeps.
+      if (this.established) this.#receive(input.subarray(0, length), true);
+      else this.#receive(input.slice(0, length));
       return true;
     };
     dialer.dial(this.#dialAbort.signal, { buffer: input, callback }).then(
@@ -191,12 +191,12 @@ class StreamConnection {
     if (this.#dialAbort.signal.aborted) socket.destroy();
   }
 
-  #receive(chunk: Bytes): void {
+  #receive(chunk: Bytes, isBorrowed = false): void {
     const reader = this.#reader;
     const { head } = reader;
     reader.add(chunk);
     if (head === undefined && reader.head !== undefined) this.#onResponseHead(reader.head);
-    if (this.established) this.#read(chunk.length);
+    if (this.established) this.#read(chunk.length, isBorrowed);
     else while (reader.nextPiece()) this.#readErrorBody(reader);
     if (this.#isClosed) return;
     if (reader.malformed) this.#end('malformed HTTP response');
@@ -210,12 +210,12 @@ class StreamConnection {
     this.onEstablished(head.headers.get(processHeader));
   }
 
-  #read(bytes: number): void {
+  #read(bytes: number, isBorrowed: boolean): void {
     const reader = this.#reader;
     const decoder = this.#decoder;
     const { events } = this.deps;
     while (reader.nextPiece()) {
-      decoder.add(reader.bytes, reader.start, reader.end);
+      decoder.add(reader.bytes, reader.start, reader.end, isBorrowed);
       for (let message = decoder.next(); message !== undefined; message = decoder.next()) {
         // Reject snapshots on a stream. They must be sent by POST, together with their database.
         if (message.type === messageType.snap) return this.#end('unexpected Raft message type');

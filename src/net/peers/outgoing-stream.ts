@@ -140,7 +140,11 @@ export class OutgoingStream implements Flushable {
     const queue = this.#queue;
     writer.at = sizeLineBytes;
     let taken = 0;
-    while (taken < queue.length && writer.at < socketBytesMax) this.#encoder.write(writer, queue[taken++] as Message);
+    let bytes = 0;
+    while (taken < queue.length && bytes < socketBytesMax) bytes += encodedBytesOf(queue[taken++] as Message);
+    // Growing step by step would allocate twice as much, and new buffers are what triggers full collections.
+    writer.reserve(bytes);
+    for (let i = 0; i < taken; i++) this.#encoder.write(writer, queue[i] as Message);
     if (taken === queue.length) this.#queue = [];
     else queue.splice(0, taken);
     if (this.#heartbeatDue) this.#encoder.writeHeartbeat(writer);
@@ -209,6 +213,13 @@ export class OutgoingStream implements Flushable {
       'remote-peer-id': idToHex(this.#status.id),
     };
   }
+}
+
+/** Estimates a message's size on the stream, generously enough for a heartbeat and the end of the chunk. */
+function encodedBytesOf({ entries }: Message): number {
+  let bytes = 128;
+  for (const { data } of entries) bytes += 32 + data.length;
+  return bytes;
 }
 
 interface Handle {

@@ -79,11 +79,11 @@ export class AppendDecoder implements StreamDecoder {
     this.#remote = remote;
   }
 
-  add(chunk: Bytes, start: number, end: number): void {
-    this.#input.add(chunk, start, end);
+  add(chunk: Bytes, start: number, end: number, isBorrowed = false): void {
+    this.#input.add(chunk, start, end, isBorrowed);
   }
 
-  /** Returns the next message. The data of its entries are views into the chunk. */
+  /** Returns the next message. The data of its entries are views into the chunk, unless that is borrowed. */
   next(): Message | undefined {
     while (this.error === undefined && this.#input.take(this.#neededBytes())) {
       const message = this.#step();
@@ -99,6 +99,7 @@ export class AppendDecoder implements StreamDecoder {
 
   /** Processes the bytes that were just taken. */
   #step(): Message | undefined {
+    if (this.#state === 'entry' || this.#state === 'message') this.#input.keep();
     const { bytes, start } = this.#input;
     switch (this.#state) {
       case 'kind':

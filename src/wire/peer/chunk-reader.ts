@@ -2,12 +2,18 @@
  * Splits a byte stream into pieces of known length, regardless of how the input is chunked.
  *
  * A piece that lies within one chunk is returned in place, as an offset in that chunk. Only a piece that spans several
- * chunks is copied. Memory grows with the bytes received, not with the length that was announced.
+ * chunks is copied, or one that is kept from a borrowed chunk. Memory grows with the bytes received, not with the length
+ * that was announced.
  */
 import { type Bytes, joinHalves, noBytes, readUint32 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import { Slab } from '../../base/collections/slab.js';
 
 const bufferBytesMin = 256;
+/** A buffer has at most this many times the bytes that have arrived, so most pieces need only one. */
+const growthFactor = 8;
+/** From this size, a kept piece is copied alone. Smaller ones share one copy of the rest of their chunk. */
+const ownCopyBytesMin = 16 << 10;
 
 export class ChunkReader {
   /** The piece that `take` returned last: `bytes[start, start + count)`. */
@@ -16,16 +22,19 @@ export class ChunkReader {
   #chunk: Bytes = noBytes;
   #at = 0;
   #end = 0;
+  #isBorrowed = false;
+  #slab: Slab | undefined;
   /** The beginning of a piece that spans several chunks: `#buffer[0, #bufferedBytes)`. */
   #buffer: Bytes = noBytes;
   #bufferedBytes = 0;
 
-  /** Adds a chunk. The previous one must have been read to its end. */
-  add(chunk: Bytes, start: number, end: number): void {
+  /** Adds a chunk. The previous one must have been read to its end. A borrowed chunk is overwritten after that. */
+  add(chunk: Bytes, start: number, end: number, isBorrowed = false): void {
     check(this.#at === this.#end, 'a chunk is read to its end before the next one is added');
     this.#chunk = chunk;
     this.#at = start;
     this.#end = end;
+    this.#isBorrowed = isBorrowed;
   }
 
   /** Bytes that have arrived but were not taken. */
@@ -45,6 +54,22 @@ export class ChunkReader {
     this.start = at;
     this.#at = at + count;
     return true;
+  }
+
+  /** Makes the piece that was just taken outlive a borrowed chunk. This may change `bytes` and `start`. */
+  keep(): void {
+    if (!this.#isBorrowed || this.bytes !== this.#chunk) return;
+    const { start } = this;
+    this.start = 0;
+    if (this.#at - start >= ownCopyBytesMin) {
+      this.bytes = this.#chunk.slice(start, this.#at);
+      return;
+    }
+    this.#slab ??= new Slab(16 << 10);
+    this.bytes = this.#chunk = this.#slab.copy(this.#chunk, start, this.#end);
+    this.#at -= start;
+    this.#end -= start;
+    this.#isBorrowed = false;
   }
 
   /** Takes up to `count` bytes from the current chunk, and returns how many. */
@@ -72,8 +97,7 @@ export class ChunkReader {
     if (more === 0) return;
     const total = this.#bufferedBytes + more;
     if (total > this.#buffer.length) {
-      // The buffer doubles each time, but never exceeds the requested length.
-      const grown = new Uint8Array(Math.min(pieceBytes, Math.max(total, this.#buffer.length * 2, bufferBytesMin)));
+      const grown = new Uint8Array(Math.min(pieceBytes, Math.max(growthFactor * total, bufferBytesMin)));
       grown.set(this.#buffer.subarray(0, this.#bufferedBytes));
       this.#buffer = grown;
     }

@@ -52,7 +52,8 @@ export class MessageEncoder implements StreamEncoder {
 /** Decodes the chunks given to `add`. `next` returns undefined if it needs another chunk, or if `error` is set. */
 export interface StreamDecoder {
   readonly error: StreamError | undefined;
-  add(chunk: Bytes, start: number, end: number): void;
+  /** A borrowed chunk may be overwritten once `next` has returned undefined. */
+  add(chunk: Bytes, start: number, end: number, isBorrowed?: boolean): void;
   next(): Message | undefined;
 }
 
@@ -67,11 +68,11 @@ export class MessageDecoder implements StreamDecoder {
     this.#bytesMax = bytesMax;
   }
 
-  add(chunk: Bytes, start: number, end: number): void {
-    this.#input.add(chunk, start, end);
+  add(chunk: Bytes, start: number, end: number, isBorrowed = false): void {
+    this.#input.add(chunk, start, end, isBorrowed);
   }
 
-  /** Returns the next message. The data of its entries are views into the chunk. */
+  /** Returns the next message. The data of its entries are views into the chunk, unless that is borrowed. */
   next(): Message | undefined {
     const input = this.#input;
     while (this.error === undefined) {
@@ -82,6 +83,7 @@ export class MessageDecoder implements StreamDecoder {
         this.#length = length;
       }
       if (!input.take(this.#length)) return undefined;
+      input.keep();
       const message = decodeMessage(input.bytes, input.start, input.start + this.#length);
       this.#length = -1;
       if (typeof message === 'number' || !isValidMessage(message)) return this.#fail('malformed');

@@ -26,13 +26,15 @@ const [local, remote] = [0xa1n as MemberId, 0xb2n as MemberId];
 function readInPieces(random: Random, decoder: StreamDecoder, bytes: Bytes): Message[] {
   const messages: Message[] = [];
   for (let at = 0; at < bytes.length && decoder.error === undefined;) {
-    const end = Math.min(bytes.length, at + 1 + random.below(random.pick([1, 20, 400, 5000])));
+    const end = Math.min(bytes.length, at + 1 + random.below(random.pick([1, 20, 400, 5000, 50_000])));
     // As with a socket, the chunk is part of a larger buffer.
     const before = random.below(3);
     const chunk = new Uint8Array(before + end - at + 2);
     chunk.set(bytes.subarray(at, end), before);
-    decoder.add(chunk, before, before + end - at);
+    const isBorrowed = random.oneIn(2);
+    decoder.add(chunk, before, before + end - at, isBorrowed);
     for (let message = decoder.next(); message !== undefined; message = decoder.next()) messages.push(message);
+    if (isBorrowed) chunk.fill(0xee);
     at = end;
   }
   return messages;
@@ -56,7 +58,7 @@ function entriesAfter(random: Random, { index, logTerm, term }: Record<'index' |
   let at = logTerm;
   return Array.from({ length: random.below(4) }, (_, i) => {
     if (random.oneIn(2)) at = term;
-    const data = random.bytes(random.pick([0, 1, 100, 3000]));
+    const data = random.bytes(random.oneIn(20) ? 20_000 : random.pick([0, 1, 100, 3000]));
     return { type: random.pick([0, 0, 0, 1, 2]), term: at, index: index + 1 + i, data };
   });
 }

@@ -38,17 +38,16 @@ function stage() {
 const near = (actual: number, expected: number) =>
   ok(Math.abs(actual / expected - 1) < 0.1, `found ${actual}, wanted about ${expected}`);
 
-test('queued classes get the thread in proportion to their weights, and the sockets wait for 50 ms and a slice', () => {
+test('queued classes get the thread in proportion to their weights, and the sockets wait briefly', () => {
   forSeeds(50, (random) => {
     const { clock, totalMs, add, turn } = stage();
     const draw = () => random.pick([0.05, 0.5, 2, 10]);
     const works = [add('apply', draw()), add('watch', draw(), 8), add('long', draw())];
     const [inlineMs, outputMs] = [random.pick([0, 0.1, 3, 40, 400]), random.pick([0, 1])];
     const sliceMsMax = outputMs + Math.max(...works.map(({ sliceMs }) => sliceMs));
-    while (clock.nowMs - totalMs.inline < 10_000) ok(turn(inlineMs, outputMs) <= 50 + sliceMsMax);
+    const runMsMax = Math.min(Math.max(5, inlineMs), 50);
+    while (clock.nowMs - totalMs.inline < 10_000) ok(turn(inlineMs, outputMs) <= runMsMax + sliceMsMax);
     ok(works.every(({ slices }) => slices > 0));
-    // With longer turns, no class gets its full share, and the credit of each stays at its limit.
-    if (inlineMs > 3) return;
     near(totalMs.apply, totalMs.long);
     near(totalMs.watch, 8 * totalMs.long);
   });
@@ -79,9 +78,9 @@ test('a class with little to do runs at once beside a busy one', () => {
   const { add, turn } = stage();
   add('watch', 2, 8);
   const apply = add('apply', 0.05);
-  for (let turns = 1; turns <= 100; turns++) {
+  for (let turns = 1; turns <= 300; turns++) {
     apply.left = 1;
-    turn(0.05);
+    turn(turns < 100 ? 0.05 : turns < 200 ? 3 : 30);
     equal(apply.slices, turns);
   }
 });

@@ -12,6 +12,11 @@ import type { ThreadTime, WorkClass } from '../base/tasks/thread-time.js';
  * process pause has no lasting effect.
  */
 const lagMsMax = 50;
+/**
+ * Queued work returns to the sockets after this long, because a put needs several turns, and waits for a run in each.
+ * After a longer turn, the run may be as long as that turn, so that a flood of requests leaves half of the thread.
+ */
+const runMs = 5;
 /** Each slice is charged at least this, so that the classes rotate even if the clock stands still. */
 const sliceMsMin = 0.02;
 
@@ -38,12 +43,13 @@ export class TimeShares {
   #inlineMs = 0;
   /** Inline work has been charged up to this time. */
   #chargedUntilMs: number;
+  #ranUntilMs: number;
   #isRunning = false;
 
   constructor(thread: ThreadTime, isPaused: () => boolean) {
     this.#thread = thread;
     this.#isPaused = isPaused;
-    this.#chargedUntilMs = thread.busyMs();
+    this.#chargedUntilMs = this.#ranUntilMs = thread.busyMs();
   }
 
   add(queue: WorkQueue): void {
@@ -61,8 +67,8 @@ export class TimeShares {
   }
 
   /**
-   * Runs at least one slice, and continues until inline work is the class with the least time used. `endSlice` writes a
-   * slice's output, and its time is charged to that slice. Returns true if work is left.
+   * Runs at least one slice, and continues until inline work is the class with the least time used, or the run's time
+   * is up. `endSlice` writes a slice's output, and its time is charged to that slice. Returns true if work is left.
    */
   run(endSlice: () => void): boolean {
     this.#chargeInline(sliceMsMin);
@@ -70,7 +76,8 @@ export class TimeShares {
     if (next === undefined) return false;
     // Inline work accumulates no credit while the thread is underused.
     this.#inlineMs = Math.max(this.#inlineMs, next.usedMs);
-    const deadlineMs = this.#chargedUntilMs + lagMsMax;
+    const turnMs = this.#chargedUntilMs - this.#ranUntilMs;
+    const deadlineMs = this.#chargedUntilMs + Math.min(Math.max(runMs, turnMs), lagMsMax);
     this.#isRunning = true;
     try {
       do {
@@ -79,9 +86,15 @@ export class TimeShares {
       } while (next !== undefined && next.usedMs < this.#inlineMs && this.#chargedUntilMs < deadlineMs);
     } finally {
       this.#isRunning = false;
+      this.#ranUntilMs = this.#chargedUntilMs;
       this.#thread.enter('inline');
     }
-    return next !== undefined;
+    if (next === undefined) return false;
+    // What the deadline has cut off is not owed. Otherwise inline work would draw further ahead with each turn, until
+    // all busy classes were at the limit of their credit. They would then tie, and the first in the list would always
+    // win. A class whose work has just arrived, such as the applying of one put, would wait behind all of that credit.
+    this.#inlineMs = Math.min(this.#inlineMs, next.usedMs);
+    return true;
   }
 
   #step(share: ClassAccount, endSlice: () => void): void {

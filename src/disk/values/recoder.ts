@@ -5,7 +5,8 @@ import { type Piece, type RecodeTask, recodeInSlices } from './recode.js';
 const inlineBytesMax = 512 << 10;
 /** The bytes that the calling thread copies per turn. A larger value is split across turns. */
 export const sliceBytes = 64 << 10;
-const idleMsMax = 2000;
+/** Under heavy writes, a file fills every few seconds. A new thread for each would compile the codec again. */
+const idleMsMax = 10_000;
 
 export class Recoder {
   #thread: { readonly worker: RecodeWorker; readonly isUrgent: boolean } | undefined;

@@ -193,7 +193,7 @@ export const suites = [
       ['tests/differential/raft/twin.js'],
       ['tests/differential/raft/transcripts.js'],
       ['tests/differential/raft/codec.js'],
-      ['tools/raft-mutants.js'],
+      ['tools/mutants.js', '--raft'],
     ],
     needs: ['go'],
     proves:

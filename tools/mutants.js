@@ -3,17 +3,22 @@
  * `node tools/mutants.js`: measures the core's tests by the share of random mistakes that they catch.
  *
  *     node tools/mutants.js [--seed S] [--count N] [--checks PART]... [ID...]
+ *     node tools/mutants.js --raft [NAME...]
  *
  * It draws N mutants by seed, or takes those with the given IDs. A check is a file of unit tests or a few simulator seeds.
  * `--checks` chooses those, of any folder, with PART in their command. Each check first runs without a mutant, which shows
  * that it passes, and which mutants it reaches. A mutant then meets only checks that reach it: the tests of its folder, a
  * short simulation, and the quickest other tests. Survivors do not fail the run, because many are harmless.
+ *
+ * `--raft` takes the faults of `mutants/raft-faults.js` instead, or those with NAME in their name. Each meets Raft's unit
+ * tests, its simulation and the comparison with Go's library, and a survivor fails the run.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MutatedBuild } from './mutants/mutated-build.js';
 import { drawMutants, mutantsOf } from './mutants/mutations.js';
+import { raftFaults } from './mutants/raft-faults.js';
 import { compile, root } from './run.js';
 import { builtPath, startsPrograms } from './test/processes.js';
 import { isLong } from './test/tiers.js';
@@ -30,6 +35,7 @@ const simulations = [
   'tools/sim.js cluster --damage --seeds 10 --seconds 6',
   'tools/sim.js --seed 8 --seeds 15',
 ];
+const raftChecks = ['tools/raft-sim.js 2000000', 'tests/differential/raft/twin.js 2000 500'];
 const cpuSecondsPerMutant = { simulation: 10, otherTests: 6 };
 
 const { values: options, positionals: ids } = parseArgs({
@@ -38,16 +44,18 @@ const { values: options, positionals: ids } = parseArgs({
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: '20' },
     checks: { type: 'string', multiple: true },
+    raft: { type: 'boolean', default: false },
   },
 });
 
-const mutants = chooseMutants();
+const mutants = options.raft ? chooseRaftFaults() : chooseMutants();
 compile();
 const build = new MutatedBuild(mutants);
 try {
   const checks = runWithoutMutants();
   const caught = mutants.filter((mutant) => isCaught(mutant, checks));
   console.log(`caught ${caught.length} of ${mutants.length} mutants`);
+  if (options.raft && caught.length < mutants.length) process.exitCode = 1;
 } finally {
   build.remove();
 }
@@ -64,12 +72,19 @@ function chooseMutants() {
   return ids.map((id) => all.find((mutant) => mutant.id === id) ?? exitWith(`there is no mutant ${id}`));
 }
 
+function chooseRaftFaults() {
+  const all = raftFaults((file) => readFileSync(join(root, file), 'utf8'));
+  const chosen = all.filter(({ id }) => ids.length === 0 || ids.some((name) => id.includes(name)));
+  return chosen.length > 0 ? chosen : exitWith(`there is no fault with ${ids.join(' or ')} in its name`);
+}
+
 function chooseCommands() {
   const { checks: parts } = options;
-  const tests = (parts === undefined ? [...mutatedFolders, ...otherFolders] : ['.'])
+  const usualFolders = options.raft ? ['raft'] : [...mutatedFolders, ...otherFolders];
+  const tests = (parts === undefined ? usualFolders : ['.'])
     .flatMap(sourcesIn)
     .filter((file) => file.endsWith('.test.ts') && !startsPrograms(file) && (parts !== undefined || !isLong(file)));
-  const commands = [...tests.map(builtPath), ...simulations];
+  const commands = [...tests.map(builtPath), ...(options.raft ? raftChecks : simulations)];
   return commands.filter((command) => parts?.some((part) => command.includes(part)) ?? true);
 }
 
@@ -89,7 +104,7 @@ function runWithoutMutants() {
  * @param {readonly Check[]} checks
  */
 function isCaught(mutant, checks) {
-  const chosen = checksFor(mutant, checks);
+  const chosen = options.raft ? checks.filter(({ hits }) => mutant.id in hits) : checksFor(mutant, checks);
   for (const { command, cpuSeconds } of chosen) {
     const { passed, output } = build.run(command.split(' '), {
       mutantId: mutant.id,

@@ -120,7 +120,7 @@ export const rules = [
     `alerts drain screens operators quotas repair procedures helm* ${dashboards}`,
   ),
   rule("Kubernetes' objects", 'src/kubernetes/', 'kubernetes-objects operators'),
-  rule('the simulator', 'src/sim/ tools/*sim*.js tools/raft-mutants.js', 'simulator* backup raft'),
+  rule('the simulator', 'src/sim/ tools/*sim*.js', 'simulator* backup raft'),
   rule('`quorate/testing` and `quorate dev`', 'src/testing/ src/cli/dev/', `documents ${packed}`),
   rule(
     'quoratectl',
@@ -157,6 +157,7 @@ export const rules = [
   rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long node*'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish'),
+  rule('the mutation tool', 'tools/mutants.js tools/mutants/', 'raft'),
   rule('the workflow', '.github/workflows/', 'workflow'),
   { subject: 'the Go programs', paths: ['tests/go/'], suites: ({ needs }) => needs.includes('go') },
   { ...rule('the suite runs these unit tests', 'src/raft/', 'raft'), ofUnitTests: true },
@@ -165,7 +166,7 @@ export const rules = [
   rule(
     'the gate is enough',
     `api/ bench/ tests/selection/ tests/full.js tests/suites.js tests/durations.json tools/api* tools/api/ tools/check.js tools/gen* tools/gen/ tools/complete-lock.js
-     tools/kubernetes-messages.js tools/mutants.js tools/mutants/ tools/put-path.js */tsconfig.json biome.json buf*.yaml .ci/run .github/ISSUE_TEMPLATE/
+     tools/kubernetes-messages.js tools/put-path.js */tsconfig.json biome.json buf*.yaml .ci/run .github/ISSUE_TEMPLATE/
      CHANGELOG.md CONTRIBUTING.md SECURITY.md tests/README.md`,
     '',
   ),

@@ -1,7 +1,16 @@
 // @ts-check
 /** A copy of the built code that holds all mutants of a draw. Each process that runs in it activates one, or none. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { transformSync } from 'esbuild';
@@ -34,10 +43,12 @@ export class MutatedBuild {
 
   /** @param {readonly Mutant[]} mutants */
   constructor(mutants) {
-    for (const path of ['dist', 'src', 'tools', 'package.json']) {
+    // Node resolves links, so only a copied script imports the mutated code.
+    for (const path of ['dist', 'src', 'tools', 'tests/differential', 'package.json']) {
       cpSync(join(root, path), join(this.#folder, path), { recursive: true });
     }
-    for (const path of ['node_modules', 'docs', 'proto', 'tests'])
+    const otherTests = readdirSync(join(root, 'tests')).filter((name) => name !== 'differential');
+    for (const path of ['node_modules', 'docs', 'proto', ...otherTests.map((name) => `tests/${name}`)])
       symlinkSync(join(root, path), join(this.#folder, path));
     writeFileSync(this.#switchPath, switchModule);
     for (const file of new Set(mutants.map((mutant) => mutant.file))) {

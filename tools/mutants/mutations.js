@@ -12,7 +12,7 @@ import { parseSync } from 'vite';
 
 /**
  * @typedef {object} Edit
- * @property {'deleted statement' | 'changed comparison' | 'dropped condition'} kind
+ * @property {'deleted statement' | 'changed comparison' | 'dropped condition' | 'planted fault'} kind
  * @property {number} start
  * @property {number} end
  * @property {string} replacement Empty for a statement.

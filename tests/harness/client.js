@@ -74,3 +74,5 @@ export class Client {
     this.#dialer.close();
   }
 }
+
+export const encoded = (schema, message) => toBinary(schema, create(schema, message));

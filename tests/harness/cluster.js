@@ -1,6 +1,7 @@
 // @ts-check
 /** A cluster of real processes on loopback. Its members may be different programs. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Maintenance } from '../../dist/gen/etcdserverpb/rpc_pb.js';
 import { freePort, Member } from './member.js';
 import { Links } from './network/links.js';
 import { defer, tempDir } from './scope.js';
@@ -127,6 +128,23 @@ export class Cluster {
       const leads = await Promise.all(this.members.map((each) => each.series('etcd_server_is_leader', pollTimeoutMs)));
       const leaders = this.members.filter((_, i) => leads[i]?.[0] === 1);
       return leaders.length === 1 && leaders[0];
+    });
+  }
+
+  /**
+   * Makes a member the leader, in a cluster without TLS.
+   *
+   * @param {Member} to
+   * @param {string} [token] Of root, if the cluster has users.
+   */
+  async moveLeader(to, token) {
+    const { header } = await to.call(Maintenance.method.status, {}, { token });
+    await waitFor(`${to} to lead`, async () => {
+      const from = await this.leader();
+      if (from === to) return true;
+      const request = { targetID: header?.memberId ?? 0n };
+      await from.call(Maintenance.method.moveLeader, request, { token, timeoutMs: 20_000 }).catch(() => {});
+      return false;
     });
   }
 }

@@ -4,14 +4,17 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { connect } from '../../dist/client/index.js';
 import { freePort } from '../../dist/net/fixtures/free-ports.js';
+import { Endpoint } from './endpoint.js';
 import { pageOf } from './page.js';
 import { TestProcess } from './processes.js';
 import { commandOf } from './programs.js';
 import { defer, tempDir } from './scope.js';
 import { waitFor } from './wait.js';
 
+/** @import { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf' */
 /** @import { ConnectOptions } from '../../dist/client/index.js' */
 /** @import { Certificates } from './certificates.js' */
+/** @import { CallOptions } from './endpoint.js' */
 /** @import { Command } from './programs.js' */
 /** @import { Scope } from './scope.js' */
 
@@ -60,6 +63,8 @@ export class Member {
   hasDefaultQuota = true;
   #scope;
   #certificates;
+  /** @type {Endpoint | undefined} */
+  #grpc;
 
   /**
    * Returns a member that has not started yet. It is killed when the scope ends.
@@ -162,6 +167,34 @@ export class Member {
     const client = connect(this.url, { ...clientTimeouts, ...(tls && { tls }), ...options });
     defer(this.#scope, () => client.close());
     return client;
+  }
+
+  /** Plain gRPC calls, for a test that must see each code and text. */
+  get grpc() {
+    if (this.#grpc === undefined) {
+      this.#grpc = new Endpoint(this.port, () => this.process?.isRunning ?? false);
+      defer(this.#scope, () => this.#grpc?.close());
+    }
+    return this.#grpc;
+  }
+
+  /**
+   * Makes a unary call through `grpc`. Rejects with `CallError`.
+   *
+   * @template {DescMethod} Method
+   * @param {Method} method Such as `KV.method.put`.
+   * @param {MessageInitShape<Method['input']>} request
+   * @param {CallOptions} [options]
+   * @returns {Promise<MessageShape<Method['output']>>}
+   */
+  async call(method, request, options) {
+    const [response] = await this.grpc.responses(method, request, options);
+    if (response === undefined) throw new Error(`${method.name} of ${this} has ended without a response`);
+    return response;
+  }
+
+  toString() {
+    return `${this.name} (${this.program})`;
   }
 
   /**

@@ -5,10 +5,8 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Random } from '../../../dist/base/random.js';
-import { Dialer } from '../../../dist/client/connection.js';
 import { KV } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { gofail, startFailpointCluster, startWithFailpoints } from '../../harness/failpoints.js';
-import { Endpoint } from '../../harness/history/endpoint.js';
 import { Workload } from '../../harness/history/workload.js';
 import { waitFor } from '../../harness/wait.js';
 
@@ -37,12 +35,8 @@ const renew = ({ member }) => post(member, 'lease/keepalive', { ID: 1 });
 const forwardRenewal = ({ other }) => post(other, 'lease/keepalive', { ID: 1 });
 
 async function streamRange({ member }) {
-  const dialer = new Dialer();
-  const endpoint = new Endpoint(dialer, 0, member.port, 1);
-  await waitFor('a connection', () => endpoint.usable || !member.process.isRunning);
   const all = Uint8Array.of(0);
-  await endpoint.call(KV.method.rangeStream, { key: all, rangeEnd: all }).catch(() => {});
-  for (const each of [endpoint, dialer]) each.close();
+  await member.grpc.responses(KV.method.rangeStream, { key: all, rangeEnd: all }, { timeoutMs: 2000 }).catch(() => {});
 }
 
 async function defragment(context) {

@@ -1,27 +1,50 @@
 /**
- * `node tests/differential/leases/run.js [--kinds quorate,quorate,quorate]`
+ * `node tests/differential/leases/run.js [--programs etcd,quorate,quorate]`
  *
  * Tests leases on every member of a cluster, for clusters of Quorate members only and for mixed clusters with either
- * kind as the leader. Leases are renewed and queried at followers. Only the leader ends them, never early, and they are
+ * program as the leader. Leases are renewed and queried at followers. Only the leader ends them, never early, and they are
  * extended if the leader is killed or hangs. Also compares the peer port's responses about leases and hashes with those
- * of Go, and checks that a corrupted member is detected.
+ * of Go, and checks that a corrupted member is detected. The last member must be Quorate's.
  */
-
-import { fileURLToPath } from 'node:url';
+import { describe, test } from 'node:test';
 import { parseArgs } from 'node:util';
-import { buildSuite, end, play } from '../../harness/go-cluster.js';
+import { startCluster } from '../../harness/cluster.js';
+import { testSteps } from '../../harness/scenarios.js';
+import { comparedAfterRestarts, corruptMember, noAlarm } from './hashes.js';
+import { everyMemberResponds, keptAtFollowers, leaderHangs, leaderIsKilled } from './leases.js';
+import { peerPortResponses } from './peer-port.js';
 
-const { values: options } = parseArgs({ options: { kinds: { type: 'string', default: '' } } });
-const clusters =
-  options.kinds === '' ? ['quorate,quorate,quorate', 'go,quorate,quorate', 'go,go,quorate'] : [options.kinds];
-const spoiler = fileURLToPath(new URL('./spoil.js', import.meta.url));
-const work = buildSuite('leases');
+const { values: options } = parseArgs({ options: { programs: { type: 'string', multiple: true } } });
+const clusters = options.programs ?? ['quorate,quorate,quorate', 'etcd,quorate,quorate', 'etcd,etcd,quorate'];
+const flags = [
+  // On a busy machine, a leader with the usual timeout may lose its followers in the middle of a step.
+  '--election-timeout=3000',
+  '--corrupt-check-time=2s',
+  '--compact-hash-check-time=2s',
+  '--feature-gates=CompactHashCheck=true,InitialCorruptCheck=true',
+];
+
 // The clusters mostly wait, so they all run at the same time.
-const ended = await Promise.all(
-  clusters.map((kinds) => {
-    const flags = [`-kinds=${kinds}`, `-spoiler=${spoiler}`];
-    return play(work, 'leases', kinds.replaceAll(',', '-'), flags, (line) => console.log(`${kinds}  ${line}`));
-  }),
-);
-const passed = ended.filter(Boolean).length;
-end(work, 'leases', passed, clusters.length - passed);
+describe('leases', { concurrency: true }, () => {
+  for (const programs of clusters) {
+    test(programs, { concurrency: 1 }, async (t) => {
+      const cluster = await startCluster(t, { programs: programs.split(','), flags });
+      const leaders = ['quorate', 'etcd'].flatMap(
+        (name) => cluster.members.find(({ program }) => program === name) ?? [],
+      );
+      await testSteps(t, [
+        ...leaders.flatMap((leader) => [
+          [`led by ${leader.program}`, () => cluster.moveLeader(leader)],
+          ['every member responds', () => everyMemberResponds(cluster)],
+          ['kept alive at a follower, then left alone', () => keptAtFollowers(cluster)],
+          ['responses of the peer port', () => peerPortResponses(cluster)],
+        ]),
+        ['compacted, restarted, compared', () => comparedAfterRestarts(cluster)],
+        ['the leader hangs', () => leaderHangs(cluster)],
+        ['the leader is killed', () => leaderIsKilled(cluster)],
+        ['no alarm', () => noAlarm(cluster)],
+        ['a corrupt member', () => corruptMember(cluster)],
+      ]);
+    });
+  }
+});

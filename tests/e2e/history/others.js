@@ -6,7 +6,7 @@
 import { utf8 } from '../../../dist/base/bytes.js';
 import { UnaryClient } from '../../../dist/client/unary.js';
 import { RangeRequestSchema } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
-import { encoded } from '../../harness/history/endpoint.js';
+import { encoded } from '../../harness/client.js';
 
 const pauseMs = 1;
 const patienceMs = 600_000;

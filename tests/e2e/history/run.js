@@ -21,7 +21,7 @@ import { Event_EventType } from '../../../dist/gen/mvccpb/kv_pb.js';
 import { CallHead } from '../../../dist/wire/grpc/client.js';
 import { grpcCode } from '../../../dist/wire/grpc/service.js';
 import { root } from '../../../tools/run.js';
-import { encoded } from '../../harness/history/endpoint.js';
+import { encoded } from '../../harness/client.js';
 import { startMember } from '../../harness/member.js';
 import { residentMiB } from '../../harness/resource-usage.js';
 import { processScope } from '../../harness/scope.js';

@@ -1,8 +1,7 @@
 // Checks and writes bbolt files with etcd's own library.
 //
-// \tbolt check FILE         reports what tx.Check finds, then one line per entry: bucket path, key and value, in hex
-// and in order
-// \tbolt write FILE SEED    writes a random file with deletions, nested buckets, large values and a free list
+//	bolt check FILE [BUCKET...]  reports what tx.Check finds, then each entry in order: bucket path, key and value, in hex
+//	bolt write FILE SEED         writes a random file with deletions, nested buckets, large values and a free list
 package main
 
 import (
@@ -10,6 +9,7 @@ import (
 	"fmt"
 	"math/rand"
 	"os"
+	"slices"
 	"strconv"
 
 	bolt "go.etcd.io/bbolt"
@@ -19,7 +19,7 @@ func main() {
 	var err error
 	switch os.Args[1] {
 	case "check":
-		err = check(os.Args[2])
+		err = check(os.Args[2], os.Args[3:])
 	case "write":
 		seed, _ := strconv.ParseInt(os.Args[3], 10, 64)
 		err = write(os.Args[2], rand.New(rand.NewSource(seed)))
@@ -32,7 +32,7 @@ func main() {
 	}
 }
 
-func check(path string) error {
+func check(path string, buckets []string) error {
 	db, err := bolt.Open(path, 0o400, &bolt.Options{ReadOnly: true})
 	if err != nil {
 		return err
@@ -44,7 +44,12 @@ func check(path string) error {
 		for fault := range tx.Check() {
 			return fault
 		}
-		return tx.ForEach(func(name []byte, bucket *bolt.Bucket) error { return list(out, fmt.Sprintf("%x", name), bucket) })
+		return tx.ForEach(func(name []byte, bucket *bolt.Bucket) error {
+			if len(buckets) > 0 && !slices.Contains(buckets, string(name)) {
+				return nil
+			}
+			return list(out, fmt.Sprintf("%x", name), bucket)
+		})
 	})
 }
 

@@ -1,11 +1,11 @@
 // @ts-check
 /** Sends the same requests to every member of a loaded cluster, and expects the same responses. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Cluster, KV, Lease, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { despiteElections } from '../elections.js';
 import { plain } from '../history/messages.js';
 import { pageOf } from '../page.js';
-import { leaderless, nowMs } from './timeline.js';
+import { nowMs } from './timeline.js';
 
 /** @import { ResponseHeader } from '../../../dist/gen/etcdserverpb/rpc_pb.js' */
 /** @import { CallError } from '../client.js' */
@@ -82,20 +82,6 @@ async function same(cluster, what, ask) {
       cluster.problems.push(`${what} differ: ${show(first)}, ${node}: ${show(response)}`);
   }
   return first;
-}
-
-/**
- * @template T
- * @param {() => Promise<T>} call
- */
-async function despiteElections(call) {
-  for (const deadlineMs = nowMs() + timeoutMs; ; await sleep(20)) {
-    try {
-      return await call();
-    } catch (error) {
-      if (!leaderless.has(/** @type {Error} */ (error).message) || nowMs() > deadlineMs) throw error;
-    }
-  }
 }
 
 /** @param {LoadedCluster} cluster */

@@ -6,7 +6,6 @@
  * and nearly each election, and that all members agree. `membership.js` and `snapshots.js` have further steps.
  */
 import { Random } from '../../../dist/base/random.js';
-import { Dialer } from '../../../dist/client/connection.js';
 import { Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { Cluster } from '../cluster.js';
 import { Member } from '../member.js';
@@ -22,7 +21,7 @@ import { Timeline } from './timeline.js';
 /** @import { Scope } from '../scope.js' */
 /** @typedef {{ seed?: number, flags?: string[], verbose?: boolean }} Options */
 
-/** The same as in `tests/go/cluster/fleet`. With the usual one, leaders on a busy machine often lose their followers. */
+/** The same as in `tests/go/cluster/load`. With the usual one, leaders on a busy machine often lose their followers. */
 const electionTimeoutMs = 3000;
 /** A step usually takes a second or two, but the machine may be busy, and the load goes on. */
 const stepTimeoutMs = 600_000;
@@ -40,7 +39,6 @@ export class LoadedCluster {
   /** A new leader adds an election timeout to each lease. */
   leaseGraceSeconds = electionTimeoutMs / 1000;
   #cluster = new Cluster([]);
-  #dialer = new Dialer();
   #created = 0;
   #isClosed = false;
   #monitoring = new AbortController();
@@ -76,7 +74,6 @@ export class LoadedCluster {
     defer(scope, () => {
       this.#isClosed = true;
       this.#monitoring.abort();
-      this.#dialer.close();
     });
   }
 
@@ -88,8 +85,7 @@ export class LoadedCluster {
   async create(program) {
     const flags = [`--election-timeout=${electionTimeoutMs}`, ...snapshotFlags, ...(this.#options.flags ?? [])];
     const member = await Member.create(this.#scope, { program, name: `m${++this.#created}`, dir: this.#dir, flags });
-    const node = new Node(member, this.#dialer);
-    defer(this.#scope, () => node.endpoint.close());
+    const node = new Node(member);
     await this.load.command('connect', { target: node.name, endpoints: [member.endpoint] });
     return node;
   }
@@ -224,7 +220,6 @@ export class LoadedCluster {
   async forget(node) {
     this.nodes = this.nodes.filter((other) => other !== node);
     this.#cluster.members = this.nodes.map(({ member }) => member);
-    node.endpoint.close();
     await this.load.command('close', { target: node.name });
     await this.leader();
     this.timeline.close(node.absence, returnSpreadMs);

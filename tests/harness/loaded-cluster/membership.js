@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../../../dist/wire/grpc/service.js';
-import { leaderless } from './timeline.js';
+import { leaderless } from '../elections.js';
 
 /** @import { CallError } from '../client.js' */
 /** @import { LoadedCluster } from './loaded-cluster.js' */

@@ -4,6 +4,7 @@
  * too? Times are milliseconds since 1970, so that they can be compared with those of another process.
  */
 import { grpcCode } from '../../../dist/wire/grpc/service.js';
+import { leaderless } from '../elections.js';
 
 /**
  * @typedef {object} Window The time span of a condition that explains errors.
@@ -28,16 +29,6 @@ export const spontaneousElectionsMax = 2;
 const electionReachMs = 10_000;
 /** Before a call for a lease, a member waits a second until it has applied what is committed. */
 const behind = 'etcdserver: request timed out, waiting for the applied index took too long';
-
-/** Errors of a leader change, for requests in flight and for new ones until the next leader is known. */
-export const leaderless = new Set([
-  'etcdserver: leader changed',
-  'etcdserver: no leader',
-  'etcdserver: request timed out',
-  'etcdserver: request timed out, possibly due to previous leader failure',
-  'etcdserver: request timed out, possibly due to connection lost',
-  'raft proposal dropped',
-]);
 
 export const nowMs = () => performance.timeOrigin + performance.now();
 

@@ -9,7 +9,7 @@ import { Dialer } from '../../../../dist/client/connection.js';
 import { KV } from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { CallHead } from '../../../../dist/wire/grpc/client.js';
 import { grpcCode } from '../../../../dist/wire/grpc/service.js';
-import { encoded } from '../../../harness/history/endpoint.js';
+import { encoded } from '../../../harness/client.js';
 
 const connectionCount = 4;
 /** Calls begun each second, in groups of five for each of the four connections. */

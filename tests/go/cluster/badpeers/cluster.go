@@ -4,25 +4,38 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
 	"time"
-
-	"quorate.dev/tests/cluster/fleet"
 )
 
 // Cluster controls a cluster under load that the harness runs. tests/differential/badpeers/run.js has the commands.
 type Cluster struct {
-	fleet *fleet.Fleet
 	nodes []*Node
 }
 
-// Node has the addresses and the files of a member. Its process belongs to the harness.
+type program string
+
+const (
+	etcd    program = "etcd"
+	quorate program = "quorate"
+)
+
+// Node has the addresses of a member. Its process belongs to the harness.
 type Node struct {
-	*fleet.Member
-	ID uint64
+	Name string
+	Kind program
+	// Advertised is the address that the other members use: that of a proxy, or Peer.
+	Client, Peer, Advertised string
+	ID                       uint64
 }
+
+func (n *Node) PeerURL() string       { return "http://" + n.Peer }
+func (n *Node) AdvertisedURL() string { return "http://" + n.Advertised }
+func (n *Node) ClientURL() string     { return "http://" + n.Client }
+func (n *Node) String() string        { return fmt.Sprintf("%s (%s)", n.Name, n.Kind) }
 
 type Status struct {
 	ID       uint64 `json:",string"`
@@ -50,11 +63,11 @@ func command(name string, result any, arguments ...any) error {
 	return json.Unmarshal(body, result)
 }
 
-// Create returns a member that Boot or Add will start.
-func (c *Cluster) Create(kind fleet.Kind) (*Node, error) {
-	node := &Node{Member: c.fleet.NewMember("", kind)}
+// Create returns a member that Boot will start.
+func (c *Cluster) Create(kind program) (*Node, error) {
+	node := &Node{Kind: kind}
 	c.nodes = append(c.nodes, node)
-	return node, command("create", node.Member, kind)
+	return node, command("create", node, kind)
 }
 
 // Boot starts the members and the load.
@@ -72,17 +85,6 @@ func (c *Cluster) Boot() error {
 	return err
 }
 
-func (c *Cluster) Add(kind fleet.Kind) (*Node, error) {
-	node, err := c.Create(kind)
-	if err == nil {
-		err = command("add", nil, node.Name)
-	}
-	if err == nil {
-		err = node.learnID()
-	}
-	return node, err
-}
-
 func (c *Cluster) Nodes() []*Node { return slices.Clone(c.nodes) }
 
 // AwaitLeader fails if a member has ended, or if the members find no leader.
@@ -90,7 +92,6 @@ func (c *Cluster) AwaitLeader() error        { return command("leader", nil) }
 func (c *Cluster) MoveLeader(to *Node) error { return command("moveLeader", nil, to.Name) }
 func (c *Cluster) Kill(node *Node) error     { return command("kill", nil, node.Name) }
 func (c *Cluster) Restart(node *Node) error  { return command("restart", nil, node.Name) }
-func (c *Cluster) Remove(node *Node) error   { return command("remove", nil, node.Name) }
 func (c *Cluster) Verify() error             { return command("verify", nil) }
 
 func (c *Cluster) NeedSnapshot(victim, sender *Node) error {

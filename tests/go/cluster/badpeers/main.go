@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 
-	"quorate.dev/tests/cluster/fleet"
 	"quorate.dev/tests/cluster/report"
 )
 
@@ -19,12 +18,11 @@ var (
 )
 
 var parts = map[string]func(*run) error{
-	"requests": requests, "messages": messages, "streams": streams, "snapshots": snapshots, "removed": removed, "starts": starts,
+	"requests": requests, "messages": messages, "streams": streams, "snapshots": snapshots,
 }
 
 // run is one part with its own cluster: by default one Go member and two Quorate members.
 type run struct {
-	f       *fleet.Fleet
 	s       *report.Report
 	c       *Cluster
 	goNode  *Node
@@ -40,12 +38,10 @@ func main() {
 		fmt.Printf("unknown part %q\n", *part)
 		os.Exit(2)
 	}
-	f := fleet.New("bad-peers", "", fleet.MemberFlags()...)
-	r := &run{f: f, s: report.New(*verbose), c: &Cluster{fleet: f}, kept: map[string][]string{}}
+	r := &run{s: report.New(*verbose), c: &Cluster{}, kept: map[string][]string{}}
 	if err := play(r); err != nil {
 		r.s.Wrong("%v", err)
 	}
-	f.KillAll()
 	problems, counts := r.s.Results()
 	fmt.Printf("  %s: %v\n", *part, counts)
 	if len(problems) > 0 {
@@ -54,10 +50,10 @@ func main() {
 }
 
 // boot starts a cluster under a light load. Each part ends with Verify: the invalid input must leave no trace in the data.
-func (r *run) boot(kinds ...fleet.Kind) error { return r.bootWith(nil, kinds...) }
+func (r *run) boot(kinds ...program) error { return r.bootWith(nil, kinds...) }
 
 // bootWith calls `before` with each member before it starts, which may put a proxy in front of it.
-func (r *run) bootWith(before func(*Node) error, kinds ...fleet.Kind) error {
+func (r *run) bootWith(before func(*Node) error, kinds ...program) error {
 	for _, kind := range kinds {
 		node, err := r.c.Create(kind)
 		if err == nil && before != nil {
@@ -66,7 +62,7 @@ func (r *run) bootWith(before func(*Node) error, kinds ...fleet.Kind) error {
 		if err != nil {
 			return err
 		}
-		if kind == fleet.Go {
+		if kind == etcd {
 			r.goNode = node
 		} else {
 			r.ourNode = node

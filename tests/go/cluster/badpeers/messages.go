@@ -8,14 +8,12 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-
-	"quorate.dev/tests/cluster/fleet"
 )
 
 // messages sends forged messages with absurdly large numbers to Quorate members, in the name of another member. Go
 // members are spared, because several of these messages crash them.
 func messages(r *run) error {
-	if err := r.boot(fleet.Quorate, fleet.Go, fleet.Quorate); err != nil {
+	if err := r.boot(quorate, etcd, quorate); err != nil {
 		return err
 	}
 	id, err := r.clusterID()

@@ -12,8 +12,6 @@ import (
 	"path"
 	"strings"
 	"sync"
-
-	"quorate.dev/tests/cluster/fleet"
 )
 
 // proxy stands in front of a member's peer port and corrupts traffic on request.
@@ -58,12 +56,11 @@ func stand(node *Node) (*proxy, error) {
 		}
 		return nil
 	}
-	address := fleetAddress()
-	listener, err := net.Listen("tcp", address)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
-	node.Advertised = address
+	node.Advertised = listener.Addr().String()
 	server := &http.Server{ErrorLog: forward.ErrorLog, Handler: http.HandlerFunc(func(w http.ResponseWriter, asked *http.Request) {
 		if asked.URL.Path == "/raft/snapshot" {
 			if spoil := p.take(&p.posts, ""); spoil != nil {
@@ -124,8 +121,6 @@ func (p *proxy) left() int {
 	defer p.mu.Unlock()
 	return len(p.posts) + len(p.streams)
 }
-
-func fleetAddress() string { return net.JoinHostPort("127.0.0.1", itoa(fleet.FreePort())) }
 
 var errCut = errors.New("cut by the proxy")
 

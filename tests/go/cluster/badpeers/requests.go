@@ -12,8 +12,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
-
-	"quorate.dev/tests/cluster/fleet"
 )
 
 var client = &http.Client{
@@ -156,7 +154,7 @@ func sized(body []byte) []byte {
 
 // requests compares how members of both kinds respond to requests that a peer should not send.
 func requests(r *run) error {
-	if err := r.boot(fleet.Quorate, fleet.Go, fleet.Quorate); err != nil {
+	if err := r.boot(quorate, etcd, quorate); err != nil {
 		return err
 	}
 	id, err := r.clusterID()

@@ -8,16 +8,14 @@ import (
 	"io"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"time"
-
-	"quorate.dev/tests/cluster/fleet"
 )
 
-func itoa(n int) string { return strconv.Itoa(n) }
+// timeout is long because the machine may be busy.
+const timeout = 2 * time.Minute
 
 // behindProxies boots a cluster with a proxy in front of each member.
-func (r *run) behindProxies(kinds ...fleet.Kind) (map[*Node]*proxy, error) {
+func (r *run) behindProxies(kinds ...program) (map[*Node]*proxy, error) {
 	proxies := map[*Node]*proxy{}
 	err := r.bootWith(func(node *Node) error {
 		p, err := stand(node)
@@ -30,7 +28,7 @@ func (r *run) behindProxies(kinds ...fleet.Kind) (map[*Node]*proxy, error) {
 // streams injects garbage into peer streams and cuts them at random places. Members must drop such a stream, reconnect
 // and continue.
 func streams(r *run) error {
-	proxies, err := r.behindProxies(fleet.Quorate, fleet.Go, fleet.Quorate)
+	proxies, err := r.behindProxies(quorate, etcd, quorate)
 	if err != nil {
 		return err
 	}
@@ -96,7 +94,7 @@ func (r *run) spoilStreams(proxies map[*Node]*proxy, spoiling []fault) error {
 // snapshots corrupts every snapshot sent to a member that needs one. The member must reject them all, and accept the
 // first intact one.
 func snapshots(r *run) error {
-	proxies, err := r.behindProxies(fleet.Quorate, fleet.Go, fleet.Quorate)
+	proxies, err := r.behindProxies(quorate, etcd, quorate)
 	if err != nil {
 		return err
 	}

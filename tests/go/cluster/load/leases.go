@@ -8,8 +8,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/status"
-
-	"quorate.dev/tests/cluster/fleet"
 )
 
 const (
@@ -120,7 +118,7 @@ func (w *worker) timeToLive(t *Target, lease *Lease) {
 }
 
 // LongestTTL returns how many seconds a lease can have left. A new leader adds an election timeout.
-func LongestTTL(granted int64) int64 { return granted + int64(fleet.ElectionTimeout/time.Second) }
+func LongestTTL(granted int64) int64 { return granted + int64(electionTimeout/time.Second) }
 
 func (w *worker) revoke(t *Target, lease *Lease) {
 	from := time.Now()

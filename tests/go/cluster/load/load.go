@@ -17,12 +17,14 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"quorate.dev/tests/cluster/fleet"
 	"quorate.dev/tests/cluster/report"
 )
 
+// electionTimeout is the same as in tests/harness/loaded-cluster.
+const electionTimeout = 3 * time.Second
+
 // serverTimeout is how long a member waits for a proposal or a read index.
-const serverTimeout = 5*time.Second + 2*fleet.ElectionTimeout
+const serverTimeout = 5*time.Second + 2*electionTimeout
 
 // callTimeout lets the server report its own timeout first, even if a busy machine makes it seconds late.
 const callTimeout = 2 * serverTimeout

@@ -24,6 +24,7 @@ import type { LogObserver } from '../machine/world.js';
 import { Checker as RaftChecker, type ObservedNode as RaftObserved } from '../raft/raft-checker.js';
 import { CanceledWrites } from './canceled-writes.js';
 import { assert, assertEq, Checker } from './checker.js';
+import { DeferredLearners } from './deferred-learners.js';
 import { DurableLog } from './durable-log.js';
 import { LeaseSteps } from './lease-steps.js';
 import { checkVoters } from './member-state.js';
@@ -54,6 +55,7 @@ export class MemberView implements LogObserver {
   receivedTerm = 0;
   /** By index: a digest of what the entry changed. */
   digests = new Map<number, number>();
+  readonly deferredLearners = new DeferredLearners();
   /** The last vote that the member has sent. */
   voted = { term: 0, vote: noMember };
   /** The durable log at the last check. */
@@ -347,6 +349,7 @@ export class ClusterChecker extends Checker {
         () => `a snapshot at ${view.received} holds what nobody has applied`,
       );
       view.applied = view.received;
+      view.deferredLearners.clear();
       // The entries after the snapshot may have been applied in the same turn, the last one in part.
       const last = host.assembled.member.isApplying ? applied + 1 : applied;
       for (const index of view.digests.keys()) if (index <= view.received || index > last) view.digests.delete(index);
@@ -375,8 +378,11 @@ export class ClusterChecker extends Checker {
     const digest = view.digests.get(index) ?? 0;
     view.digests.delete(index);
     const expected = this.#digests.get(index);
-    if (expected === undefined) this.#digests.set(index, digest);
-    else assertEq(`what entry ${index} changes on member ${who}`, String(digest), String(expected));
+    if (expected === undefined) return void this.#digests.set(index, digest);
+    if (digest === expected) return;
+    const isBeforeJoin = !this.model.members.at(index).members.some(({ id }) => id === view.id);
+    if (!view.deferredLearners.explain(entry, { found: digest, expected }, isBeforeJoin))
+      assertEq(`what entry ${index} changes on member ${who}`, String(digest), String(expected));
   }
 
   #commit(entry: Entry): void {
@@ -401,6 +407,9 @@ export class ClusterChecker extends Checker {
     if (position < this.#bootstrapIndex || (view.compared[0] === configuration && view.compared[1] === membership))
       return;
     view.compared = [configuration, membership];
-    checkVoters(`configuration of member ${id.toString(16)} at ${position}`, configuration, membership);
+    // Once the member has published itself, nothing is deferred any more.
+    const isJoining = !assembled.members.hasPublished(id);
+    const members = membership.members.filter((each) => !(isJoining && view.deferredLearners.has(each.id)));
+    checkVoters(`configuration of member ${id.toString(16)} at ${position}`, configuration, { ...membership, members });
   }
 }

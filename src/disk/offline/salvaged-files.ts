@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { noBytes } from '../../base/bytes.js';
-import { byteView } from '../../wire/lz.js';
+import { byteView } from '../../formats/lz.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import { Block, blockHeaderBytes, dictionaryIn, storedBytesAt } from '../values/block.js';
 import { BlockIndex } from '../values/block-index.js';

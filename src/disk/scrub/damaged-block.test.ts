@@ -4,8 +4,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
+import { byteView, Compressor } from '../../formats/lz.js';
 import { endOfRevisions } from '../../repair/rebuild/revisions.js';
-import { byteView, Compressor } from '../../wire/lz.js';
 import { Block, BlockWriter, packBlock } from '../values/block.js';
 import { rebuildBlock } from './damaged-block.js';
 

@@ -1,6 +1,7 @@
 /** Rebuilds a value file's damaged block from a peer's revisions. The result must match its catalog entry. */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
+import type { Compressor } from '../../formats/lz.js';
 import type { BlockCandidate } from '../../repair/rebuild/examination.js';
 import {
   compareRevisions,
@@ -10,7 +11,6 @@ import {
   type Row,
   successorOf,
 } from '../../repair/rebuild/revisions.js';
-import type { Compressor } from '../../wire/lz.js';
 import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../values/block.js';
 
 const checksumBytes = 4;

@@ -5,6 +5,7 @@ import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../ba
 import { isBug } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
+import { type ByteView, byteView, Compressor } from '../../formats/lz.js';
 import type { Damage } from '../../member/ports/damage.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
 import type { DamagedBlock, ExaminedValues } from '../../repair/rebuild/examination.js';
@@ -16,7 +17,6 @@ import {
   type Row,
   type RowPosition,
 } from '../../repair/rebuild/revisions.js';
-import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
 import { withFileNow } from '../io.js';
 import { nodeIo } from '../node-io.js';

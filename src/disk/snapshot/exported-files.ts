@@ -4,7 +4,7 @@
  */
 import { basename } from 'node:path';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { byteView } from '../../wire/lz.js';
+import { byteView } from '../../formats/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { isIntact } from '../values/block.js';

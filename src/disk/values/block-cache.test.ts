@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
-import { Decompressor } from '../../wire/lz.js';
+import { Decompressor } from '../../formats/lz.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
 import { Block } from './block.js';
 import { committed, openStoredValues } from './stored-values.js';

@@ -7,7 +7,7 @@
  * each would otherwise load its whole value for every part that it sends.
  */
 import { noBytes } from '../../base/bytes.js';
-import { type ByteView, byteView } from '../../wire/lz.js';
+import { type ByteView, byteView } from '../../formats/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io } from '../io.js';
 import { type Block, blockBytesMax, packedBlock } from './block.js';

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
-import { byteView, Compressor } from '../../wire/lz.js';
+import { byteView, Compressor } from '../../formats/lz.js';
 import { checksum } from '../checksum.js';
 import { Block, BlockWriter, packBlock } from './block.js';
 

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
-import { byteView } from '../../wire/lz.js';
+import { byteView } from '../../formats/lz.js';
 import { nodeIo } from '../node-io.js';
 
 export type EntryVisitor = (name: Bytes, value: Bytes) => void;

@@ -12,7 +12,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../../formats/database-source.js';
-import { byteView } from '../../wire/lz.js';
+import { byteView } from '../../formats/lz.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import {

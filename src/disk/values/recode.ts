@@ -5,7 +5,7 @@
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Work } from '../../base/tasks/work.js';
-import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
+import { type ByteView, byteView, Compressor } from '../../formats/lz.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';
 import {

@@ -3,8 +3,8 @@
  * skipped without opening them.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
+import { byteView } from '../../formats/lz.js';
 import type { ValueVisitor } from '../../mvcc/value-store.js';
-import { byteView } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { Block, type BlockWriter, rowHeaderBytes } from './block.js';
 import { type ValueFile, valueFileOf } from './value-file.js';

@@ -30,6 +30,7 @@ import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../
 import { BoltFile } from '../../../../dist/formats/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/formats/bolt/bolt-writer.js';
 import { BoltError } from '../../../../dist/formats/bolt/format.js';
+import { byteView, Compressor, Decompressor } from '../../../../dist/formats/lz.js';
 import { WalEncoder } from '../../../../dist/formats/wal/encoder.js';
 import { frameBeginsIn } from '../../../../dist/formats/wal/frame-search.js';
 import { decodeMetadata, metadataBytes } from '../../../../dist/formats/wal/records.js';
@@ -46,7 +47,6 @@ import { readSavedIndex, writeSavedIndex } from '../../../../dist/mvcc/index/sav
 import { KeyState } from '../../../../dist/mvcc/key-index.js';
 import { encodeRevision } from '../../../../dist/mvcc/revision-bytes.js';
 import { readRows, rowBytesMax, writeRow } from '../../../../dist/v2/page-rows.js';
-import { byteView, Compressor, Decompressor } from '../../../../dist/wire/lz.js';
 import { jsonTokens } from '../mutate.js';
 import { same, some, written } from '../oracles.js';
 

@@ -14,6 +14,7 @@ import { Repository } from './repository.js';
 import { choosePoint, pointAt } from './restore/restore-point.js';
 import type { UploadDeps } from './upload/deps.js';
 import { OtherWriters } from './upload/other-writers.js';
+import { findChain } from './upload/takeover.js';
 
 for (const size of [1, 3]) {
   test(`an idle cluster of ${size} and its copy both leave the chain that the copy has continued`, async () => {
@@ -71,6 +72,25 @@ test("a file that could not be judged for lack of a leader's confirmation is jud
   await others.merge(chain, []);
   position.confirmedMs = 1;
   await rejects(others.merge(chain, []), /has forked/);
+});
+
+test('a chain without a request is continued only if a running member has saved its newest file', async () => {
+  const repository = new Repository(new MemoryStore(), undefined);
+  const chain = await putChain(repository, 'S1 2-5 6-7');
+  const deps = {
+    repository,
+    settings: { clusterId: 'c1', skipped: [], forcedId: '' },
+    member: { position: async () => ({ index: 9, confirmedMs: 1 }) },
+    readLog: (index: number) => ({ index, read: () => [] }),
+  } as unknown as UploadDeps;
+  const search = (savedIndex: number) =>
+    findChain(deps, { known: [{ chain, savedIndex }], broken: undefined, writer: undefined });
+  ok('writer' in (await search(7)));
+
+  // The entries 6 and 7 may be a copy's. A writer that went on at 8 would never save this cluster's.
+  const found = await search(5);
+  ok(!('writer' in found), 'the chain is not continued');
+  deepEqual([found.previous, found.isOurs, found.end], [chain, false, undefined]);
 });
 
 /** A busy member whose copy uploads a few entries between two of its own uploads. The copy's files arrive late. */

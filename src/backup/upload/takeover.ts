@@ -69,6 +69,7 @@ interface Assessment {
 
 const confirmTimeoutMs = 5000;
 const readBytes = 4 << 20;
+const noRequestText = 'it contains no request that ties it to this cluster';
 
 /** Returns a writer for the chain to continue, or the reason why a new chain is needed. */
 export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<SearchResult> {
@@ -147,17 +148,15 @@ async function assess(
   const ancestry = await ancestryOf(deps, position, head);
   if (ancestry === 'diverged') return unusable(isKnown ? forkText : otherClusterText, 'unrelated');
   if (ancestry !== 'ours' && !isKnown)
-    return unusable(
-      ancestry === 'unknown' ? 'it contains no request that ties it to this cluster' : ancestry.message,
-      'unrelated',
-      true,
-    );
+    return unusable(ancestry === 'unknown' ? noRequestText : ancestry.message, 'unrelated', true);
   if (isForked) return unusable(forkText, 'ancestor');
-  // Having written to the chain once is not enough. A copy may have added files since, and our log may have dropped the
-  // entries that would show the difference. Then a running member must have saved the newest file itself.
+  // Having written to the chain once is not enough, because a copy may have added files since. If we went on after
+  // them, our own entries with their indexes would never be saved. So unless the log proves that the newest file is
+  // ours, a running member must have saved it.
   const isLastWritersFile = last?.chain === name && last.knows(head);
   const isSavedByUs = head.index <= savedIndex || isLastWritersFile;
-  if (ancestry instanceof LogGap && !isSavedByUs) return unusable(unprovenText, 'unrelated', true);
+  if (ancestry !== 'ours' && !isSavedByUs)
+    return unusable(ancestry === 'unknown' ? noRequestText : unprovenText, 'unrelated', true);
   // A member started with `--force-new-cluster` still has the old cluster's log, so the old chain matches it. It may
   // continue only a chain from after that start, as when it restarts with the flag still set.
   const forced = forcedReason(deps);

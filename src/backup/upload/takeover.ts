@@ -53,7 +53,7 @@ interface SearchHints {
 interface Candidate {
   readonly name: string;
   /** A running member has written one of the history's chains. */
-  readonly isKnown: boolean;
+  readonly hasRunningWriter: boolean;
   /** The last entry that a running member has saved in the history. */
   readonly savedIndex: number;
   /** The chain is known to have forked, so no member may add to it. */
@@ -64,7 +64,7 @@ interface Assessment {
   readonly found: SearchResult;
   /** The index of the newest request that the chain shares with this member's log, or -1 if they are unrelated. */
   readonly sharedIndex: number;
-  readonly isKnown: boolean;
+  readonly hasRunningWriter: boolean;
 }
 
 const confirmTimeoutMs = 5000;
@@ -81,11 +81,13 @@ export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<S
     const saved = known
       .filter(({ chain }) => history.some(({ name }) => name === chain))
       .map((each) => each.savedIndex);
-    const [isKnown, savedIndex] = [saved.length > 0, Math.max(0, ...saved)];
+    const [hasRunningWriter, savedIndex] = [saved.length > 0, Math.max(0, ...saved)];
     const isForked = ({ name }: NamedChain) => name === newlyForked || hasForked(name, chains);
-    return history.slice(-1).map((last) => ({ name: last.name, isKnown, savedIndex, isForked: isForked(last) }));
+    return history
+      .slice(-1)
+      .map((last) => ({ name: last.name, hasRunningWriter, savedIndex, isForked: isForked(last) }));
   });
-  const isPreferred = ({ isKnown, isForked }: Candidate) => isKnown && !isForked;
+  const isPreferred = ({ hasRunningWriter, isForked }: Candidate) => hasRunningWriter && !isForked;
   const preferred = candidates.filter(isPreferred);
   const others = candidates.filter((each) => !isPreferred(each)).sort((a, b) => (a.name < b.name ? -1 : 1));
   const assessments: Assessment[] = [];
@@ -97,7 +99,7 @@ export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<S
       .sort((a, b) => b.sharedIndex - a.sharedIndex);
     if (best !== undefined) return best.found;
   }
-  const ownChain = assessments.find(({ isKnown }) => isKnown);
+  const ownChain = assessments.find(({ hasRunningWriter }) => hasRunningWriter);
   if (ownChain !== undefined) return ownChain.found;
   const own = known[0]?.chain ?? '';
   const none = { previous: own, isOurs: false, lacksLog: false, end: undefined };
@@ -122,15 +124,19 @@ export async function chainsOfCluster(
 async function assess(
   deps: UploadDeps,
   candidate: Candidate,
-  { broken, writer: last }: SearchHints,
+  { broken, writer: lastWriter }: SearchHints,
 ): Promise<Assessment> {
-  const { name, isKnown, savedIndex, isForked } = candidate;
+  const { name, hasRunningWriter, savedIndex, isForked } = candidate;
   const chain = await readChain(deps.repository, name);
-  const [head, end] = [chain.head, chain.tail?.end];
-  const sharedIndex = head?.anchor.index ?? 0;
+  const [newestFile, end] = [chain.head, chain.tail?.end];
+  const sharedIndex = newestFile?.anchor.index ?? 0;
   // Only a chain that is `ours` becomes the new chain's predecessor, which retention later deletes. An `ancestor`
   // shares our past, but another cluster may depend on it.
-  const unusable = (reason: string, relation: 'ours' | 'ancestor' | 'unrelated', lacksLog = false): Assessment => ({
+  const unusable = (
+    reason: string,
+    relation: 'ours' | 'ancestor' | 'unrelated',
+    { lacksLog = false } = {},
+  ): Assessment => ({
     found: {
       previous: name,
       isOurs: relation === 'ours',
@@ -139,42 +145,42 @@ async function assess(
       end: relation === 'ours' ? end : undefined,
     },
     sharedIndex: relation === 'unrelated' ? -1 : sharedIndex,
-    isKnown,
+    hasRunningWriter,
   });
-  if (head === undefined)
-    return unusable(chain.unreadable ?? 'it has no change files', isKnown && !isForked ? 'ours' : 'unrelated');
+  if (newestFile === undefined)
+    return unusable(chain.unreadable ?? 'it has no change files', hasRunningWriter && !isForked ? 'ours' : 'unrelated');
   const position = await deps.member.position(confirmTimeoutMs);
-  if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
-  const ancestry = await ancestryOf(deps, position, head);
-  if (ancestry === 'diverged') return unusable(isKnown ? forkText : otherClusterText, 'unrelated');
-  if (ancestry !== 'ours' && !isKnown)
-    return unusable(ancestry === 'unknown' ? noRequestText : ancestry.message, 'unrelated', true);
+  if (position.index < newestFile.index && position.confirmedMs === 0) throw noLeader();
+  const ancestry = await ancestryOf(deps, position, newestFile);
+  if (ancestry === 'diverged') return unusable(hasRunningWriter ? forkText : otherClusterText, 'unrelated');
+  if (ancestry !== 'ours' && !hasRunningWriter)
+    return unusable(ancestry === 'unknown' ? noRequestText : ancestry.message, 'unrelated', { lacksLog: true });
   if (isForked) return unusable(forkText, 'ancestor');
   // Having written to the chain once is not enough, because a copy may have added files since. If we went on after
   // them, our own entries with their indexes would never be saved. So unless the log proves that the newest file is
   // ours, a running member must have saved it.
-  const isLastWritersFile = last?.chain === name && last.knows(head);
-  const isSavedByUs = head.index <= savedIndex || isLastWritersFile;
+  const isLastWritersFile = lastWriter?.chain === name && lastWriter.knows(newestFile);
+  const isSavedByUs = newestFile.index <= savedIndex || isLastWritersFile;
   if (ancestry !== 'ours' && !isSavedByUs)
-    return unusable(ancestry === 'unknown' ? noRequestText : unprovenText, 'unrelated', true);
+    return unusable(ancestry === 'unknown' ? noRequestText : unprovenText, 'unrelated', { lacksLog: true });
   // A member started with `--force-new-cluster` still has the old cluster's log, so the old chain matches it. It may
   // continue only a chain from after that start, as when it restarts with the flag still set.
   const forced = forcedReason(deps);
   const lacksForcedId = forced !== '' && chain.info?.reason.includes(forced) !== true;
-  if (lacksForcedId && !isKnown)
+  if (lacksForcedId && !hasRunningWriter)
     return unusable('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
   if (name === broken?.chain && !mayBeOutage(broken.reason)) return unusable(broken.reason, 'ours');
   try {
     // Check that the log still has the entry after the chain's end. Without it, the chain would have a gap.
-    if (position.index > head.index) deps.readLog(head.index).read(position, head.index + 1, 1);
+    if (position.index > newestFile.index) deps.readLog(newestFile.index).read(position, newestFile.index + 1, 1);
   } catch (cause) {
-    if (cause instanceof LogGap) return unusable(cause.message, 'ours', true);
+    if (cause instanceof LogGap) return unusable(cause.message, 'ours', { lacksLog: true });
     throw cause;
   }
   const problem = await checkContinuable(deps, chain);
   if (problem !== undefined) return unusable(problem, 'ours');
-  const writer = new ChangeWriter(deps, chain, head, chain.coverage ?? []);
-  return { found: { end, writer }, sharedIndex, isKnown };
+  const writer = new ChangeWriter(deps, chain, newestFile, chain.coverage ?? []);
+  return { found: { end, writer }, sharedIndex, hasRunningWriter };
 }
 
 /** The `reason` text for `--force-new-cluster`. Its ID survives restarts, but differs for each new use of the flag. */
@@ -266,13 +272,13 @@ async function keyIdOf(repository: Repository, name: string): Promise<string | u
 
 /**
  * Links `current` to `abandoned` as its successor, unless already linked. Two members may each have begun a chain.
- * Without a link, these would look like the backups of two clusters, and retention would keep both. `last` is this
+ * Without a link, these would look like the backups of two clusters, and retention would keep both. `lastWriter` is this
  * member's last writer, which may know a file that the other member could not attribute to this cluster.
  */
 export async function linkChains(
   repository: Repository,
   { abandoned, current }: { readonly abandoned: string; readonly current: string },
-  last?: ChangeWriter,
+  lastWriter?: ChangeWriter,
 ): Promise<void> {
   const [abandonedInfo, info] = [await repository.info(abandoned), await repository.info(current)];
   if (abandonedInfo === undefined || info?.format !== backupFormat) return;
@@ -289,7 +295,7 @@ export async function linkChains(
   // file may be a copy's, or our own upload whose response was lost. Link the chains only in the second case.
   if (info.reason.startsWith(`${abandoned}: `)) {
     const { head } = await readChain(repository, abandoned);
-    const isOurFile = (file: ChangeSpan) => last?.chain === abandoned && last.knows(file);
+    const isOurFile = (file: ChangeSpan) => lastWriter?.chain === abandoned && lastWriter.knows(file);
     if (head !== undefined && !isOurFile(head)) return;
   }
   // Do not create a cycle.

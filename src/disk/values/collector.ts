@@ -47,7 +47,7 @@ export interface CollectorDeps {
   readonly valueFiles: ValueFiles;
   readonly changes: Changes;
   /** Keeps replaced files on disk while views still read them. */
-  readonly held: HeldFiles;
+  readonly heldFiles: HeldFiles;
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
   readonly reserve: DiskReserve | undefined;
@@ -166,7 +166,7 @@ export class Collector {
 
   /** Replaces the copied files with a finished copy, and removes the files that have no live rows. */
   async install(): Promise<void> {
-    const { io, catalog, valueFiles, held, counters } = this.#deps;
+    const { io, catalog, valueFiles, heldFiles, counters } = this.#deps;
     const startedMs = io.nowMs();
     const copy = this.#copy?.isComplete ? this.#copy : undefined;
     if (copy !== undefined) {
@@ -183,7 +183,7 @@ export class Collector {
     if (obsolete.length === 0) return;
     await catalog.commit();
     const removals: Promise<void>[] = [];
-    held.add(obsolete, (valueFile) => void removals.push(valueFile.remove()));
+    heldFiles.add(obsolete, (valueFile) => void removals.push(valueFile.remove()));
     valueFiles.recomputeSize();
     // The space that is now free may let a failed copy succeed.
     if (dead.length > 0) this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
@@ -298,7 +298,7 @@ export class Collector {
    * Such a file is therefore picked only if there is ample space, both on the disk and under the quota.
    */
   #fileToCompress({ isEligible, fileBytes }: SelectionRules): ValueFile | undefined {
-    const { valueFiles, compression, held, counters, freeBytes, bytesUntilNearQuota } = this.#deps;
+    const { valueFiles, compression, heldFiles, counters, freeBytes, bytesUntilNearQuota } = this.#deps;
     if (compression !== 'all') return undefined;
     const recent = valueFiles.last.length < fileBytes / 4 ? valueFiles.all.at(-2) : undefined;
     const mayCompress = (file: ValueFile) => awaitsCompression(file) && isEligible(file);
@@ -306,7 +306,7 @@ export class Collector {
     const free = waiting.length === 0 ? 0 : freeBytes();
     const canKeepBoth = ({ length }: ValueFile) =>
       length <= bytesUntilNearQuota() && counters.heldBytes + 2 * length <= free / 2;
-    return waiting.find((file) => (held.isInView(file) ? canKeepBoth(file) : this.#copyBytesOf([file]) <= free));
+    return waiting.find((file) => (heldFiles.isInView(file) ? canKeepBoth(file) : this.#copyBytesOf([file]) <= free));
   }
 
   #startCopy(files: readonly ValueFile[], compression: RecodeTask['compression'], isUrgent: boolean): void {
@@ -318,7 +318,7 @@ export class Collector {
     this.#requireSpace(neededBytes + marginBytes);
     const sources = files.map((valueFile) => ({
       valueFile,
-      omitted: valueFile.droppedBits(changes.droppedIn(valueFile)),
+      omitted: valueFile.copyDroppedBits(changes.droppedIn(valueFile)),
     }));
     const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isComplete: false };
     this.#copy = copy;

@@ -12,7 +12,7 @@ import { Committer } from './committer.js';
 import { ReadAhead } from './read-ahead.js';
 import { ValueFiles } from './value-files.js';
 
-export interface ContentOptions {
+export interface ComponentOptions {
   /** Called when a write or sync failed. Nothing more is committed. */
   readonly onFatal: (error: unknown) => void;
   /** Called when reclaiming space fails. The store keeps running and retries later. */
@@ -26,11 +26,11 @@ export interface ContentOptions {
 }
 
 /** The parts of the store that survive `StoredValues.replace`, and accessors for its size. */
-type ContentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
+type ComponentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'heldFiles' | 'counters'> &
   Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'bytesUntilNearQuota' | 'isNearQuota'>;
 
 /** The store's open files and the components that use them. `StoredValues.replace` creates a new set. */
-export interface Content {
+export interface StoreComponents {
   readonly catalog: Catalog;
   readonly valueFiles: ValueFiles;
   readonly changes: Changes;
@@ -40,14 +40,14 @@ export interface Content {
   readonly cache: BlockCache;
 }
 
-export function openContent(options: ContentOptions, cacheBytes: number, deps: ContentDeps): Content {
-  const { io, folder, held, counters } = deps;
+export function openComponents(options: ComponentOptions, cacheBytes: number, deps: ComponentDeps): StoreComponents {
+  const { io, folder, heldFiles, counters } = deps;
   const { reserve, onFatal, onCollectFailed: failed = () => {}, compression = 'whenReclaiming' } = options;
   const catalog: Catalog = new Catalog(folder, {
     io,
     reserve,
     valueFile: (number) => valueFiles.all.find((file) => file.number === number),
-    committedDrops: (file) => (committer.hasPending ? undefined : file.droppedBits(changes.droppedIn(file))),
+    committedDrops: (file) => (committer.hasPending ? undefined : file.copyDroppedBits(changes.droppedIn(file))),
     onDamage: (cause) => committer.fail(cause),
     wake: () => committer.wake(),
     onCheckpointFailed: failed,
@@ -64,7 +64,7 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
   const betweenCommits = async () => {
     await collector.install();
     if (!collector.isStopped) await catalog.maintain();
-    held.evictViews();
+    heldFiles.evictViews();
     // A commit may have been requested during the awaits above. Its changes have left `changes`, but are not durable
     // yet. The collector would take them for committed, and leave out rows that a crash would still need.
     if (!committer.hasPending) collector.begin();
@@ -88,7 +88,7 @@ export function openContent(options: ContentOptions, cacheBytes: number, deps: C
 }
 
 /** Stops the background work, and resolves once no commit or copy is running. The files stay open. */
-export async function stopContent({ committer, collector, catalog, readAhead }: Content): Promise<void> {
+export async function stopComponents({ committer, collector, catalog, readAhead }: StoreComponents): Promise<void> {
   collector.stop();
   const isBusy = () => committer.isRunning || collector.isCopying;
   while (!committer.hasFailed && isBusy()) await committer.waitForRun();

@@ -25,9 +25,9 @@ import type { StoredValues } from './stored-values.js';
 
 /** Below this many revisions, startup is fast enough without a saved index. */
 const revisionsMin = 10_000;
-const unusedBytesMax = 8 << 20;
+const sparseSlackBytes = 8 << 20;
 /** The startup cost of one revision, expressed in bytes of values. */
-const revisionBytes = 1024;
+const revisionCostBytes = 1024;
 /** Replaying this much at startup takes about a quarter of a second. */
 const replayBytesMin = 96 << 20;
 /** The maximum checkpoint age. Kubernetes compacts after five minutes, which invalidates older checkpoints. */
@@ -104,13 +104,14 @@ export class IndexSaver {
   /** The cost of replaying everything appended since startup. */
   get #replayCost(): number {
     const { appendedBytes, appendedRows } = this.#deps.values;
-    return appendedBytes + appendedRows * revisionBytes;
+    return appendedBytes + appendedRows * revisionCostBytes;
   }
 
   #isDue({ revision, compactedRevision, index, values }: Store): boolean {
     const saved = this.#saved;
     if (saved?.revision === revision) return false;
-    const isLargeEnough = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= this.#io.scaled(replayBytesMin);
+    const isLargeEnough =
+      values.sizeInUseBytes() + index.liveKeys * revisionCostBytes >= this.#io.scaled(replayBytesMin);
     if (saved === undefined) return isLargeEnough;
     const isStale = compactedRevision > saved.revision || this.#io.nowMs() - saved.atMs > ageMsMax;
     if (isStale) return isLargeEnough;
@@ -125,7 +126,7 @@ export class IndexSaver {
       const saved = indexToSave(store);
       if (saved === undefined) return;
       const state = { revision: saved.revision, cost: this.#replayCost, atMs: startedMs };
-      if (shouldRebuild(saved, values)) await this.#io.remove(path);
+      if (shouldRebuildAtNextStart(saved, values)) await this.#io.remove(path);
       else {
         await this.#write(`${path}.tmp`, saved);
         this.#pausedUntilMs = startedMs + (this.#io.nowMs() - startedMs) / timeShareMax;
@@ -173,8 +174,8 @@ export class IndexSaver {
  * Whether to rebuild the index instead of loading it. Rebuilding frees the memory of deleted keys, but is not worth
  * reading gigabytes.
  */
-function shouldRebuild({ index }: SavedIndex, values: StoredValues): boolean {
-  const isSparse = index.sizeBytes > 2 * index.usedBytes + unusedBytesMax;
+function shouldRebuildAtNextStart({ index }: SavedIndex, values: StoredValues): boolean {
+  const isSparse = index.sizeBytes > 2 * index.usedBytes + sparseSlackBytes;
   if (isSparse) return values.sizeInUseBytes() < 10 * replayBytesMin;
   return (
     index.liveKeys + index.history.used < revisionsMin && values.sizeInUseBytes() < values.io.scaled(replayBytesMin)

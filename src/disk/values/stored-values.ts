@@ -23,7 +23,7 @@ import { makeFolders } from '../os/make-folders.js';
 import { canMoveOpenFiles } from '../platform.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
 import type { CollectCallback } from './collector.js';
-import { type Content, type ContentOptions, openContent, stopContent } from './content.js';
+import { type ComponentOptions, openComponents, type StoreComponents, stopComponents } from './content.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
 import { ScanReader } from './scan-reader.js';
@@ -33,7 +33,7 @@ import { type ValueFile, valueFileOf } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
 import { unwrittenAt } from './write-blocks.js';
 
-export interface StoredValuesOptions extends ContentOptions {
+export interface StoredValuesOptions extends ComponentOptions {
   /** Default: the operating system. */
   readonly io?: Io;
   /** A new value file is started when the current one reaches this size. */
@@ -75,11 +75,11 @@ export class StoredValues implements ValueStore {
   quotaBytes: number;
   readonly #unwrittenBytesMax: number;
   readonly #counters: DiskCounters;
-  readonly #held: HeldFiles;
-  readonly #openContent: () => Content;
-  #content: Content;
+  readonly #heldFiles: HeldFiles;
+  readonly #openComponents: () => StoreComponents;
+  #components: StoreComponents;
   /**
-   * The old files, if `replace` could not open the new ones. `#held` has taken them over, so `close` must skip them.
+   * The old files, if `replace` could not open the new ones. `#heldFiles` has taken them over, so `close` must skip them.
    * Closing a descriptor twice could close a socket or another file that has been given its number since.
    */
   #replaced: ValueFiles | undefined;
@@ -106,28 +106,28 @@ export class StoredValues implements ValueStore {
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     const { cacheBytes = cacheSizesMax.valueBytes } = options;
-    this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, cacheBytes / 4);
+    this.#checksums = new ValueChecksums(() => this.#components.valueFiles.all, cacheBytes / 4);
     const freeBytes = () => options.reserve?.spareBytes() ?? freeBytesOf(folder, io);
-    this.#held = new HeldFiles(freeBytes, () => io.nowMs(), this.#counters);
-    this.#openContent = () =>
-      openContent(options, cacheBytes, {
+    this.#heldFiles = new HeldFiles(freeBytes, () => io.nowMs(), this.#counters);
+    this.#openComponents = () =>
+      openComponents(options, cacheBytes, {
         io,
         folder,
         fileBytes: this.#fileBytes,
-        held: this.#held,
+        heldFiles: this.#heldFiles,
         counters: this.#counters,
         freeBytes,
         appendedBytes: () => this.appendedBytes,
         bytesUntilNearQuota: () => nearQuotaShare * this.quotaBytes - this.sizeBytes(),
         isNearQuota: () => this.#isNearQuota(),
       });
-    this.#content = this.#openContent();
+    this.#components = this.#openComponents();
     try {
       this.#prepareAppends();
     } catch (cause) {
       // The last block is damaged. Close the files, because the process keeps running while a repair quarantines them.
-      this.#content.catalog.close();
-      this.#content.valueFiles.close();
+      this.#components.catalog.close();
+      this.#components.valueFiles.close();
       throw cause;
     }
   }
@@ -142,7 +142,7 @@ export class StoredValues implements ValueStore {
    */
   #isNearQuota(): boolean {
     const size = this.sizeBytes();
-    if (size <= nearQuotaShare * this.quotaBytes || this.#held.hasViews) return false;
+    if (size <= nearQuotaShare * this.quotaBytes || this.#heldFiles.hasViews) return false;
     return size - this.sizeInUseBytes() > Math.max(size, this.quotaBytes) / 10;
   }
 
@@ -153,7 +153,7 @@ export class StoredValues implements ValueStore {
     check(isAscending, 'revisions are appended in ascending order');
     if (!writer.fits(value.length)) {
       this.#finishBlock();
-      if (this.unwrittenBytes > this.#unwrittenBytesMax) this.#content.changes.spill();
+      if (this.unwrittenBytes > this.#unwrittenBytesMax) this.#components.changes.spill();
       writer.begin(value.length);
     }
     writer.add(main, sub, tombstone, value);
@@ -179,7 +179,7 @@ export class StoredValues implements ValueStore {
   }
 
   #beginScan(main: number, sub: number): ScanReader {
-    const { valueFiles, changes } = this.#content;
+    const { valueFiles, changes } = this.#components;
     const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer);
     // A visitor may begin another scan, which then gets its own buffer.
     reader.buffer = this.#scanBuffer;
@@ -193,85 +193,85 @@ export class StoredValues implements ValueStore {
     const valueFile = this.#locate(main, sub);
     if (valueFile === undefined || !this.#block.find(main, sub)) return;
     const bytes = rowHeaderBytes + this.#block.valueLength;
-    this.#content.changes.drop(valueFile, this.#rowsBefore + this.#block.position, bytes);
+    this.#components.changes.drop(valueFile, this.#rowsBefore + this.#block.position, bytes);
   }
 
   getRecord(bucket: string, key: Bytes): Bytes | undefined {
-    return this.#content.catalog.get(bucket, key);
+    return this.#components.catalog.get(bucket, key);
   }
 
   setRecord(bucket: string, key: Bytes, value: Bytes): void {
-    this.#content.catalog.set(bucket, key, value);
+    this.#components.catalog.set(bucket, key, value);
   }
 
   deleteRecord(bucket: string, key: Bytes): void {
-    this.#content.catalog.set(bucket, key, undefined);
+    this.#components.catalog.set(bucket, key, undefined);
   }
 
   scanRecords(bucket: string, visit: RecordVisitor, from = noBytes): void {
-    this.#content.catalog.scan(bucket, from, visit);
+    this.#components.catalog.scan(bucket, from, visit);
   }
 
   view(onEvicted: () => void): StoredView {
     this.#finishBlock();
-    const { catalog, valueFiles, changes } = this.#content;
+    const { catalog, valueFiles, changes } = this.#components;
     const view: StoredView = new StoredView({
       valueFiles: [...valueFiles.all],
       unwritten: changes.blocks,
       writer: this.#writer,
-      records: catalog.view(),
+      catalogRecords: catalog.view(),
       nowMs: () => this.io.nowMs(),
-      closed: () => {
-        this.#held.removeView(view);
-        if (!this.#held.hasViews) for (const close of this.#afterViews.splice(0)) close();
+      onClosed: () => {
+        this.#heldFiles.removeView(view);
+        if (!this.#heldFiles.hasViews) for (const close of this.#afterViews.splice(0)) close();
       },
     });
-    this.#held.addView(view, onEvicted);
+    this.#heldFiles.addView(view, onEvicted);
     return view;
   }
 
   shrinkBelow(bytes: number): boolean {
     const inUse = this.sizeInUseBytes();
     if (inUse >= bytes) return false;
-    while (inUse + this.#held.bytes >= bytes) this.#held.evictOldest();
+    while (inUse + this.#heldFiles.bytes >= bytes) this.#heldFiles.evictOldest();
     return true;
   }
 
   commit(done: () => void): void {
     this.#finishBlock();
-    const { catalog, changes, committer } = this.#content;
+    const { catalog, changes, committer } = this.#components;
     committer.commit({ ...changes.seal(), records: catalog.seal(), done });
   }
 
   /** The value files, or undefined while the store is closing or being replaced. A replacement creates a new object. */
   get files(): ValueFiles | undefined {
-    const { collector, valueFiles } = this.#content;
+    const { collector, valueFiles } = this.#components;
     return collector.isStopped ? undefined : valueFiles;
   }
 
   /** The catalog's open file. Undefined while the store is closing, or the store or that file is being replaced. */
   get manifest(): Manifest | undefined {
-    const { catalog } = this.#content;
+    const { catalog } = this.#components;
     return this.files === undefined || catalog.isSwitching ? undefined : catalog.manifest;
   }
 
   /** See `Catalog.rewrite`. */
   rewriteCatalog(failed: () => void): void {
-    this.#content.catalog.rewrite(failed);
+    this.#components.catalog.rewrite(failed);
   }
 
   /** The number of open value files, including those that only views use. */
   get openFiles(): number {
-    return this.#content.valueFiles.all.length + this.#held.count;
+    return this.#components.valueFiles.all.length + this.#heldFiles.count;
   }
 
   sizeBytes(): number {
-    const { catalog, valueFiles } = this.#content;
-    return catalog.sizeBytes + valueFiles.bytes + this.#held.bytes;
+    const { catalog, valueFiles } = this.#components;
+    return catalog.sizeBytes + valueFiles.bytes + this.#heldFiles.bytes;
   }
 
   get diskBytes(): number {
-    const { valueFiles, catalog } = this.#content;
+    const { valueFiles, catalog } = this.#components;
     return valueFiles.all.reduce(
       (bytes, file) => bytes + file.writtenBytes,
       catalog.manifest.length + this.#counters.heldBytes,
@@ -279,36 +279,36 @@ export class StoredValues implements ValueStore {
   }
 
   get backlogBytes(): number {
-    const { deadBytes, plainBytes } = this.#content.collector.backlog;
+    const { deadBytes, plainBytes } = this.#components.collector.backlog;
     return deadBytes + plainBytes;
   }
 
   /** The size of the dropped rows in files that also have live ones. Only a copy can free that space. */
   get sparseBytes(): number {
-    const sparse = this.#content.valueFiles.all.filter((file) => file.droppedRows < file.rows);
+    const sparse = this.#components.valueFiles.all.filter((file) => file.droppedRows < file.rows);
     return sparse.reduce((bytes, file) => bytes + file.droppedBytes, 0);
   }
 
   /** The size of finished blocks that are not written yet. */
   get unwrittenBytes(): number {
-    return this.#content.changes.bytes;
+    return this.#components.changes.bytes;
   }
 
   get memoryBytes(): number {
-    const { valueFiles, catalog } = this.#content;
+    const { valueFiles, catalog } = this.#components;
     return valueFiles.all.reduce((bytes, file) => bytes + file.memoryBytes, catalog.memoryBytes);
   }
 
   sizeInUseBytes(): number {
     // Do not derive this from `sizeBytes`, which still counts files that a copy is replacing.
-    let total = this.#content.catalog.sizeBytes;
-    for (const valueFile of this.#content.valueFiles.all) total += valueFile.plainBytes - valueFile.droppedBytes;
+    let total = this.#components.catalog.sizeBytes;
+    for (const valueFile of this.#components.valueFiles.all) total += valueFile.plainBytes - valueFile.droppedBytes;
     return Math.round(total);
   }
 
   /** Returns the space of all dropped revisions to the file system, in the background. */
   defragment(done: CollectCallback): void {
-    const { valueFiles, collector } = this.#content;
+    const { valueFiles, collector } = this.#components;
     if (collector.isStopped) {
       // Another store is about to replace this one, so there is nothing to reclaim.
       collector.collectAll(done);
@@ -327,9 +327,9 @@ export class StoredValues implements ValueStore {
 
   /** Closes the files once no commit is running. Changes that were not committed are lost. */
   async close(): Promise<void> {
-    await stopContent(this.#content);
-    const { catalog, valueFiles } = this.#content;
-    this.#held.closeViews();
+    await stopComponents(this.#components);
+    const { catalog, valueFiles } = this.#components;
+    this.#heldFiles.closeViews();
     catalog.close();
     if (valueFiles !== this.#replaced) valueFiles.close();
   }
@@ -339,16 +339,16 @@ export class StoredValues implements ValueStore {
    * settles. Open views keep showing the old contents, except on Windows, where they are lost.
    */
   async replace(swap: () => void): Promise<void> {
-    await stopContent(this.#content);
-    const { catalog, valueFiles, collector } = this.#content;
-    if (!canMoveOpenFiles()) this.#held.evictAll();
-    this.#held.markUnlinked();
-    this.#held.add(valueFiles.all, (valueFile) => valueFile.close());
+    await stopComponents(this.#components);
+    const { catalog, valueFiles, collector } = this.#components;
+    if (!canMoveOpenFiles()) this.#heldFiles.evictAll();
+    this.#heldFiles.markUnlinked();
+    this.#heldFiles.add(valueFiles.all, (valueFile) => valueFile.close());
     this.#replaced = valueFiles;
-    if (this.#held.hasViews) this.#afterViews.push(() => catalog.close());
+    if (this.#heldFiles.hasViews) this.#afterViews.push(() => catalog.close());
     else catalog.close();
     swap();
-    this.#content = this.#openContent();
+    this.#components = this.#openComponents();
     this.#replaced = undefined;
     this.#writer = this.#newWriter();
     this.#prepareAppends();
@@ -358,7 +358,7 @@ export class StoredValues implements ValueStore {
 
   /** Prepares for appends at startup. They go to the last value file, and must follow its last revision. */
   #prepareAppends(): void {
-    const { valueFiles } = this.#content;
+    const { valueFiles } = this.#components;
     const last = valueFiles.all.at(-1);
     if (last !== undefined && last.index.count > 0) {
       const block = last.index.count - 1;
@@ -378,7 +378,7 @@ export class StoredValues implements ValueStore {
   #finishBlock(): void {
     const writer = this.#writer;
     if (writer.isEmpty) return;
-    const { valueFiles, changes } = this.#content;
+    const { valueFiles, changes } = this.#components;
     this.appendedBytes += writer.end - writer.start;
     this.appendedRows += writer.rows;
     changes.addBlock(valueFiles.last, writer);
@@ -387,7 +387,7 @@ export class StoredValues implements ValueStore {
 
   /** Opens `#block` on the only block that can contain (main, sub), at any row. Returns its value file. */
   #locate(main: number, sub: number): ValueFile | undefined {
-    const { valueFiles, changes } = this.#content;
+    const { valueFiles, changes } = this.#components;
     const writer = this.#writer;
     const isInUnfinishedBlock =
       !writer.isEmpty && (main > writer.firstMain || (main === writer.firstMain && sub >= writer.firstSub));
@@ -402,7 +402,7 @@ export class StoredValues implements ValueStore {
     const offset = valueFile.index.offsetOf(block);
     this.#rowsBefore = valueFile.index.rowsBefore(block);
     if (offset < valueFile.writtenBytes) {
-      this.#content.cache.read(valueFile, block, this.#block);
+      this.#components.cache.read(valueFile, block, this.#block);
     } else {
       const { slab, view, start, end } = unwrittenAt(changes.blocks, valueFile, offset);
       this.#block.reopen(slab, view, start, end);
@@ -412,7 +412,7 @@ export class StoredValues implements ValueStore {
 
   /** Fast path: drops a row of a dense block without a read, because the revision gives the row's position. */
   #dropDense(main: number, sub: number, length: number): boolean {
-    const { valueFiles, changes } = this.#content;
+    const { valueFiles, changes } = this.#components;
     const valueFile = valueFileOf(valueFiles.all, main, sub);
     if (valueFile === undefined || sub !== 0) return false;
     const { index } = valueFile;

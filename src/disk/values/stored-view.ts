@@ -16,8 +16,8 @@ export interface StoredViewDeps {
   readonly valueFiles: readonly ValueFile[];
   readonly unwritten: readonly UnwrittenBlock[];
   readonly writer: BlockWriter;
-  readonly records: RecordsView;
-  readonly closed: () => void;
+  readonly catalogRecords: RecordsView;
+  readonly onClosed: () => void;
   nowMs(): number;
 }
 
@@ -42,7 +42,7 @@ export class StoredView implements ValuesView {
     );
     for (const valueFile of deps.valueFiles) {
       this.#rows.set(valueFile, valueFile.rows);
-      const bits = valueFile.droppedBits([]);
+      const bits = valueFile.copyDroppedBits();
       this.#dropped.set(valueFile, {
         bits,
         droppedRows: valueFile.droppedRows,
@@ -89,19 +89,19 @@ export class StoredView implements ValuesView {
   }
 
   scanRecords(bucket: string, visit: RecordVisitor, from = noBytes): void {
-    this.#deps.records.scan(bucket, from, visit);
+    this.#deps.catalogRecords.scan(bucket, from, visit);
   }
 
   closeRecords(): void {
     if (this.#recordsClosed) return;
     this.#recordsClosed = true;
-    this.#deps.records.close();
+    this.#deps.catalogRecords.close();
   }
 
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     this.closeRecords();
-    this.#deps.closed();
+    this.#deps.onClosed();
   }
 }

@@ -136,10 +136,10 @@ export class ValueFile {
     return block;
   }
 
-  /** Returns a copy of the dropped-row bitmap, with the bits of the rows in `without` cleared. */
-  droppedBits(without: readonly number[]): Uint32Array {
+  /** Returns a copy of the dropped-row bitmap, with the bits of the rows in `exceptRows` cleared. */
+  copyDroppedBits(exceptRows: readonly number[] = []): Uint32Array {
     const bits = this.#dropped.slice();
-    for (const row of without) bits[row >>> 5] = (bits[row >>> 5] as number) & ~(1 << (row & 31));
+    for (const row of exceptRows) bits[row >>> 5] = (bits[row >>> 5] as number) & ~(1 << (row & 31));
     return bits;
   }
 

@@ -27,7 +27,7 @@ interface Transfer {
   readonly to: MemberId;
   readonly waiter: TransferWaiter;
   readonly startedMs: number;
-  readonly beforeStop: boolean;
+  readonly isForShutdown: boolean;
   readonly untilMs: number;
 }
 
@@ -63,7 +63,7 @@ export class LeaderTransfer {
     if (!member.isLeader) return waiter.failed('notLeader');
     const target = members.member(to);
     if (target === undefined || target.isLearner) return waiter.failed('badLeaderTransferee');
-    this.#start({ from: member.leader, to, waiter, startedMs: member.nowMs(), untilMs, beforeStop: false });
+    this.#start({ from: member.leader, to, waiter, startedMs: member.nowMs(), untilMs, isForShutdown: false });
   }
 
   #start(transfer: Transfer): void {
@@ -89,8 +89,9 @@ export class LeaderTransfer {
     for (const transfer of this.#pending) {
       if (transfer.untilMs <= nowMs) this.#fail(transfer, 'timeoutLeaderTransfer');
       // If members stop together, the transferee may have exited already. Do not wait for it until the timeout.
-      else if (transfer.beforeStop && peers.activeSinceMs(transfer.to) === undefined) this.#fail(transfer, 'unhealthy');
-      else if (transfer.beforeStop && hasRaftGivenUp()) this.#fail(transfer, 'timeoutLeaderTransfer');
+      else if (transfer.isForShutdown && peers.activeSinceMs(transfer.to) === undefined)
+        this.#fail(transfer, 'unhealthy');
+      else if (transfer.isForShutdown && hasRaftGivenUp()) this.#fail(transfer, 'timeoutLeaderTransfer');
     }
   }
 
@@ -145,7 +146,7 @@ export class LeaderTransfer {
         this.#lingering.push({ untilMs: member.nowMs() + lingerMs, done });
       };
       const waiter = { context: backgroundContext, moved, failed: attempt };
-      this.#start({ from: member.leader, to, waiter, startedMs, untilMs, beforeStop: true });
+      this.#start({ from: member.leader, to, waiter, startedMs, untilMs, isForShutdown: true });
     };
     attempt('unhealthy');
   }

@@ -347,7 +347,7 @@ export class LocalMember implements MemberApi {
     this.#submitToRaft();
     // Driving raft may have ended a read round, changed the leader, or settled the proposals of an earlier term. The
     // requests that waited for that go out in this turn too.
-    const hasUnblockedRequests = this.#reads.isDue || this.leader !== leader || this.#forwarding.isDue;
+    const hasUnblockedRequests = this.#reads.isDue || this.leader !== leader || this.#forwarding.hasAppliedLaterTerm;
     if (hasUnblockedRequests) this.#submitToRaft();
     this.#loop.peerMessages.flush();
   }

@@ -23,12 +23,14 @@ export function createsKey(op: RequestOp, index: KeyIndex): boolean {
   const creates = (inner: RequestOp) => createsKey(inner, index);
   // An update guarded by mod revision creates nothing: if the key was just deleted, it must fail as a conflict.
   const isGuarded = op.compare.some(
-    (each) => requiresKey(each) && op.success.every((inner) => inner.kind === 'put' && equalBytes(inner.key, each.key)),
+    (each) =>
+      comparesModRevisionOfExistingKey(each) &&
+      op.success.every((inner) => inner.kind === 'put' && equalBytes(inner.key, each.key)),
   );
   return (!isGuarded && op.success.some(creates)) || op.failure.some(creates);
 }
 
-const requiresKey = ({ result, target, operand, number, rangeEnd }: Compare): boolean =>
+const comparesModRevisionOfExistingKey = ({ result, target, operand, number, rangeEnd }: Compare): boolean =>
   result === compareResult.equal &&
   target === compareTarget.mod &&
   operand === compareOperand.mod &&

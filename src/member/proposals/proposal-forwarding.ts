@@ -46,7 +46,7 @@ export class ProposalForwarding {
   /** The term of all bound proposals in flight. */
   #term = 0;
   /** Proposals up to this id are never sent again. */
-  #noResendId = -1;
+  #resendOnlyAfterId = -1;
   /** The highest id already counted as `uncommittedEntries`, so that no proposal is counted twice. */
   #lastCountedId = -1;
   #held: Message[] = [];
@@ -58,7 +58,7 @@ export class ProposalForwarding {
   }
 
   /** Whether an entry of a later term has been applied since the last `offer`, which settles the earlier proposals. */
-  get isDue(): boolean {
+  get hasAppliedLaterTerm(): boolean {
     return this.#deps.applier.appliedTerm > this.#term;
   }
 
@@ -102,14 +102,14 @@ export class ProposalForwarding {
 
   /** Stops the proposals in flight from being resent, because they may commit without this member seeing it. */
   disableResendInFlight(): void {
-    this.#noResendId = this.#deps.batch.highestTakenId;
+    this.#resendOnlyAfterId = this.#deps.batch.highestTakenId;
   }
 
   /** Switches to `term`, and requeues lost proposals. Returns false while those of an earlier term are undecided. */
   #tryEnterTerm(term: number): boolean {
     const { batch, proposals } = this.#deps;
-    const inFlight = proposals.resendable(this.#noResendId, batch.firstId);
-    if (this.isDue) batch.requeue([...inFlight]);
+    const inFlight = proposals.resendable(this.#resendOnlyAfterId, batch.firstId);
+    if (this.hasAppliedLaterTerm) batch.requeue([...inFlight]);
     else if (inFlight.next().done !== true) return false;
     this.#term = term;
     return true;

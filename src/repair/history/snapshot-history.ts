@@ -26,13 +26,18 @@ export const sampleOf = (snapshot: BoltFile, revision: number): SnapshotSample =
 export function contradictedRevision(sample: SnapshotSample, local: LocalRevisions): number | undefined {
   const { newest } = sample;
   const { revision, values } = local;
-  const at = new RevisionKeyParser();
-  if (newest !== undefined && at.read(newest.key, 0, newest.key.length) === undefined) {
-    const value = values.get(at.main, at.sub);
-    if (value === undefined ? at.main > local.compactedRevision : !equalBytes(value, newest.value)) return at.main;
+  const newestKey = new RevisionKeyParser();
+  const isParsed = newest !== undefined && newestKey.read(newest.key, 0, newest.key.length) === undefined;
+  const { main, sub } = newestKey;
+  if (isParsed) {
+    const value = values.get(main, sub);
+    const isMissingLocally = value === undefined && main > local.compactedRevision;
+    const differsLocally = value !== undefined && !equalBytes(value, newest.value);
+    if (isMissingLocally || differsLocally) return main;
   }
-  const isMissing = Math.max(at.main, sample.compactedRevision) < revision && values.get(revision, 0) !== undefined;
-  return isMissing ? revision : undefined;
+  const snapshotLacksLocalRevision =
+    Math.max(main, sample.compactedRevision) < revision && values.get(revision, 0) !== undefined;
+  return snapshotLacksLocalRevision ? revision : undefined;
 }
 
 function compactionOf(snapshot: BoltFile): number {

@@ -22,13 +22,13 @@ export class RepairPeers {
     this.#setMembers(identity.members);
   }
 
-  survey(mark: HistoryMark, done: (survey: HistorySurvey) => void): void {
+  survey(localEnd: HistoryMark, done: (survey: HistorySurvey) => void): void {
     const { connection, identity, electionMs } = this;
     surveyHistories(
-      { peers: connection, own: identity, timeoutMs: Math.max(electionMs, 1000), mark },
+      { peers: connection, own: identity, timeoutMs: Math.max(electionMs, 1000), mark: localEnd },
       this.members,
       (survey) => {
-        const { state, members = this.members } = newestResult(survey, identity.memberId, mark) ?? {};
+        const { state, members = this.members } = newestResult(survey, identity.memberId, localEnd) ?? {};
         // Keep learners that an etcd peer does not list, because etcd does not say how old its list is. A list from
         // before a replica was added would make this member forget the only peer that can send it a database.
         const isUnlistedLearner = ({ id, isLearner }: Member) => isLearner && !members.some((each) => each.id === id);

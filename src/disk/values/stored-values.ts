@@ -23,7 +23,7 @@ import { makeFolders } from '../os/make-folders.js';
 import { canMoveOpenFiles } from '../platform.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
 import type { CollectCallback } from './collector.js';
-import { type ComponentOptions, openComponents, type StoreComponents, stopComponents } from './content.js';
+import { type ComponentOptions, openComponents, type StoreComponents, stopComponents } from './components.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
 import { ScanReader } from './scan-reader.js';

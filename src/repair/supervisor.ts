@@ -68,7 +68,7 @@ export interface SupervisedMachine {
 
 export interface SupervisorDeps {
   readonly machine: SupervisedMachine;
-  /** Undefined for a member in memory. */
+  /** Undefined if the member has no data directory. */
   readonly storage: MemberStorage | undefined;
   readonly replaces?: LifecycleInputs['replaces'];
   readonly readReplica?: LifecycleInputs['readReplica'];

@@ -7,8 +7,9 @@
  * - a later hard state commits it, or
  * - it or a later entry has the applied entry's term, which suffices by Raft's Log Matching property.
  *
- * etcd's `--force-new-cluster` replaces entries within their term. The second rule still holds, because backups start
- * only after the member has published itself, which it does in a later term.
+ * etcd's `--force-new-cluster` can write a different entry with the same index and term, which breaks Log Matching for
+ * that term. But backups start only after the member has published itself in a later term, so the applied entry never
+ * has that term.
  */
 
 import { recordType } from '../../formats/wal/format.js';
@@ -110,7 +111,7 @@ export class LogReader {
 
 const request = new InternalRaftRequest();
 
-/** Returns the anchor after `entries`, given the previous anchor `before`. */
+/** Returns the index and ID of the last request in `entries`, or `before` if they contain none. */
 export function anchorAfter(before: Anchor, entries: readonly Entry[]): Anchor {
   const hasId = ({ type, data }: Entry) => {
     if (type !== entryType.normal) return false;

@@ -2,9 +2,12 @@
  * Finds the chain that this member can continue, or begins one.
  *
  * The cluster ID does not prove which cluster a chain belongs to. It is derived from the peer URLs, so a cluster that
- * was set up again has the same one, and so do a copy and the survivor of `--force-new-cluster`. A chain is ours if its
- * newest file matches our log. If the log is inconclusive, it is ours if a running member has written that file. Only
- * then is it continued, or named as the predecessor that retention may delete.
+ * was set up again has the same one. So do the survivor of `--force-new-cluster`, and a copy: a cluster that runs on a
+ * copy of a member's data directory, or in a clone of its VM.
+ *
+ * A chain is ours if its newest change file matches our log. If the log is inconclusive, it is ours if a running member
+ * has saved that file. Only then is it continued, or named as the predecessor that retention may delete. A chain
+ * without change files is never continued, but becomes the predecessor if a running member has written to it.
  *
  * A forked chain is never ours. Nor is a chain from before `--force-new-cluster`, because its cluster may still be
  * running.
@@ -49,12 +52,12 @@ interface SearchHints {
   readonly writer: ChangeWriter | undefined;
 }
 
-/** The newest chain of a history. A history is a series of chains in which each names the previous one. */
+/** The newest chain of a series in which each chain names the previous one. `historiesOf` finds these series. */
 interface Candidate {
   readonly name: string;
-  /** A running member has written one of the history's chains. */
+  /** A running member has written one of the chains of the series. */
   readonly hasRunningWriter: boolean;
-  /** The last entry that a running member has saved in the history. */
+  /** The last entry that a running member has saved in the series. */
   readonly savedIndex: number;
   /** The chain is known to have forked, so no member may add to it. */
   readonly isForked: boolean;
@@ -77,13 +80,11 @@ export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<S
   const chains = await chainsOfCluster(deps);
   // This member has found the fork, but no new chain records it yet.
   const newlyForked = broken?.reason === forkText ? broken.chain : undefined;
-  const candidates = historiesOf(chains).flatMap((history) => {
-    const saved = known
-      .filter(({ chain }) => history.some(({ name }) => name === chain))
-      .map((each) => each.savedIndex);
+  const candidates = historiesOf(chains).flatMap((series) => {
+    const saved = known.filter(({ chain }) => series.some(({ name }) => name === chain)).map((each) => each.savedIndex);
     const [hasRunningWriter, savedIndex] = [saved.length > 0, Math.max(0, ...saved)];
     const isForked = ({ name }: NamedChain) => name === newlyForked || hasForked(name, chains);
-    return history
+    return series
       .slice(-1)
       .map((last) => ({ name: last.name, hasRunningWriter, savedIndex, isForked: isForked(last) }));
   });
@@ -93,7 +94,7 @@ export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<S
   const assessments: Assessment[] = [];
   for (const group of [preferred, others]) {
     for (const candidate of group.toReversed()) assessments.push(await assess(deps, candidate, hints));
-    // Prefer the longest shared history: after a fork, one chain may end before the fork and another after it.
+    // Prefer the chain that shares most of our log: one chain may end before a fork, and another after it.
     const [best] = assessments
       .filter(({ sharedIndex }) => sharedIndex >= 0)
       .sort((a, b) => b.sharedIndex - a.sharedIndex);
@@ -164,7 +165,8 @@ async function assess(
   if (ancestry !== 'ours' && !isSavedByUs)
     return unusable(ancestry === 'unknown' ? noRequestText : unprovenText, 'unrelated', { lacksLog: true });
   // A member started with `--force-new-cluster` still has the old cluster's log, so the old chain matches it. It may
-  // continue only a chain from after that start, as when it restarts with the flag still set.
+  // continue only a chain from after that start, as when it restarts with the flag still set, or one that a running
+  // member of the new cluster has written.
   const forced = forcedReason(deps);
   const lacksForcedId = forced !== '' && chain.info?.reason.includes(forced) !== true;
   if (lacksForcedId && !hasRunningWriter)
@@ -213,8 +215,8 @@ function readAnchor(reader: EntryReader, position: Position, lastIndex: number):
 /** Begins a chain at the member's position, with a change file that has no entries. The snapshot comes later. */
 export async function beginChain(deps: UploadDeps, { previous, isOurs, reason }: NewChainCause): Promise<Continuation> {
   const { member, repository, settings } = deps;
-  // During an outage of reads, an intact chain looks damaged. If we began a new chain as soon as reads returned, the
-  // changes made during the outage would never be saved. So wait for the store, and look at the old chain again.
+  // While the backup location cannot be read, an intact chain looks damaged. A new chain would begin at the current
+  // entry, so those since the old chain's end would never be saved. So check the old chain again once reads work.
   if (mayBeOutage(reason)) {
     await repository.checkReadAccess();
     if ((await checkContinuable(deps, await readChain(repository, previous))) === undefined)
@@ -241,7 +243,7 @@ export async function beginChain(deps: UploadDeps, { previous, isOurs, reason }:
 
 /**
  * Returns the ID of the backup's previous encryption key, or an empty string. A cluster without its own chain checks
- * all histories in the location, because it may have been restored from any of them.
+ * all series of chains in the location, because it may have been restored from any of them.
  */
 export async function previousKeyId(
   { repository }: Pick<UploadDeps, 'repository'>,
@@ -249,12 +251,12 @@ export async function previousKeyId(
 ): Promise<string> {
   const own = previous === '' ? undefined : await keyIdOf(repository, previous);
   if (own) return own;
-  // An unencrypted chain settles the question only if it is ours. That of an earlier cluster with the same ID must not
-  // hide an encrypted one, or a member without the key would go on to back up the same data in clear text.
+  // If the unencrypted chain is not ours, keep looking. It may be an earlier cluster's with the same ID, while our data
+  // came from an encrypted chain. A member without the key would then back up that data in clear text.
   if (own === '' && isOurs) return '';
   const chains: NamedChain[] = [];
   for (const name of await repository.chainNames()) chains.push({ name, info: await repository.info(name) });
-  for (const { name } of historiesOf(chains).flatMap((history) => history.slice(-1))) {
+  for (const { name } of historiesOf(chains).flatMap((series) => series.slice(-1))) {
     const keyId = await keyIdOf(repository, name);
     if (keyId) return keyId;
   }
@@ -272,8 +274,8 @@ async function keyIdOf(repository: Repository, name: string): Promise<string | u
 
 /**
  * Links `current` to `abandoned` as its successor, unless already linked. Two members may each have begun a chain.
- * Without a link, these would look like the backups of two clusters, and retention would keep both. `lastWriter` is this
- * member's last writer, which may know a file that the other member could not attribute to this cluster.
+ * Without a link, these would look like the backups of two clusters, and retention would keep both. This member's
+ * `lastWriter` may know a file that the other member could not attribute to this cluster.
  */
 export async function linkChains(
   repository: Repository,

@@ -15,7 +15,7 @@ import { ValueFiles } from './value-files.js';
 export interface ComponentOptions {
   /** Called when a write or sync failed. Nothing more is committed. */
   readonly onFatal: (error: unknown) => void;
-  /** Called when reclaiming space fails. The store keeps running and retries later. */
+  /** Called when copying value files or checkpointing the catalog fails. Both reclaim space, and are retried later. */
   readonly onCollectFailed?: (reason: string) => void;
   /** Which files are compressed. Default: `whenReclaiming`. */
   readonly compression?: Compression;
@@ -77,7 +77,8 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     changes,
     reserve,
     compression,
-    // The cache size scales with the memory limit, and reaches this value at 1 GiB.
+    // A thread takes about 30 MB, so use one only with a memory limit of 1 GiB or more. The cache size stands in for
+    // the limit, with which it scales.
     mayUseThread: cacheBytes >= cacheSizesMax.valueBytes / 2,
     wake: () => committer.wake(),
     onCopyFailed: failed,

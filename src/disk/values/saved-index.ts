@@ -25,6 +25,7 @@ import type { StoredValues } from './stored-values.js';
 
 /** Below this many revisions, startup is fast enough without a saved index. */
 const revisionsMin = 10_000;
+/** An index is sparse if its size exceeds twice its used bytes by more than this. */
 const sparseSlackBytes = 8 << 20;
 /** The startup cost of one revision, expressed in bytes of values. */
 const revisionCostBytes = 1024;
@@ -37,8 +38,8 @@ const timeShareMax = 0.125;
 const retryDelayMs = 30_000;
 const tickMs = 500;
 /**
- * How long to wait before a new checkpoint replaces the old one. It may be ahead of the committed values, and a start
- * would reject it until the next commit. A crash in between would then leave no usable checkpoint.
+ * How long a new checkpoint waits for the values to be committed, before it replaces the old one. A start rejects a
+ * checkpoint that is ahead of the committed values, so without the wait a crash could leave none that is usable.
  */
 const commitWaitMs = 200;
 const syncEveryBytes = 8 << 20;
@@ -158,7 +159,7 @@ export class IndexSaver {
           length += part.length;
         }
         if (length - syncedLength < syncEveryBytes) continue;
-        // One large sync at the end would hold up the log.
+        // Sync as we go: one large sync at the end would delay the WAL's syncs on the same disk.
         await syncing;
         [syncing, syncedLength] = [file.sync().catch(() => {}), length];
       }
@@ -171,8 +172,8 @@ export class IndexSaver {
 }
 
 /**
- * Whether to rebuild the index instead of loading it. Rebuilding frees the memory of deleted keys, but is not worth
- * reading gigabytes.
+ * Whether to keep no checkpoint, so that the next start rebuilds the index. Rebuilding frees the memory of deleted
+ * keys, but is not worth reading gigabytes.
  */
 function shouldRebuildAtNextStart({ index }: SavedIndex, values: StoredValues): boolean {
   const isSparse = index.sizeBytes > 2 * index.usedBytes + sparseSlackBytes;

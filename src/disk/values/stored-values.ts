@@ -4,7 +4,7 @@
  *     append -> block of 4 KiB in memory -> [commit] -> value file, synced -> transaction of the catalog -> done
  *
  * Reads are served from blocks in memory, from a cache of fixed size, or by one read of the file. Files are not
- * memory-mapped, so memory use stays constant. `content.ts` connects the components that commit and reclaim.
+ * memory-mapped, so memory use stays constant. `components.ts` connects the components that commit and reclaim.
  *
  * Rule: revisions are appended in order, and each keeps its position until it is dropped.
  */
@@ -79,7 +79,7 @@ export class StoredValues implements ValueStore {
   readonly #openComponents: () => StoreComponents;
   #components: StoreComponents;
   /**
-   * The old files, if `replace` could not open the new ones. `#heldFiles` has taken them over, so `close` must skip them.
+   * The old files, if `replace` could not open the new ones. `#heldFiles` owns them now, so `close` must skip them.
    * Closing a descriptor twice could close a socket or another file that has been given its number since.
    */
   #replaced: ValueFiles | undefined;

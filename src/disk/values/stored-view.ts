@@ -16,6 +16,7 @@ export interface StoredViewDeps {
   readonly valueFiles: readonly ValueFile[];
   readonly unwritten: readonly UnwrittenBlock[];
   readonly writer: BlockWriter;
+  /** What the catalog stores beside the rows, such as leases and members. */
   readonly catalogRecords: RecordsView;
   readonly onClosed: () => void;
   nowMs(): number;

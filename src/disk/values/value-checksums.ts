@@ -29,7 +29,10 @@ export class ValueChecksums {
     return new ScannedValue(reader, this);
   }
 
-  /** Returns the table, or undefined if it would exceed `bytesMax`. Eviction would thrash on sequential scans. */
+  /**
+   * Returns the file's cached checksums, or undefined if the tables of all files would exceed `bytesMax`. No table is
+   * evicted to make space: scans read the files in order, so each table would be evicted before its next use.
+   */
   tableOf(valueFile: ValueFile): Uint32Array | undefined {
     if (!this.#tables.has(valueFile)) {
       const usedBytes = this.valueFiles().reduce((bytes, file) => bytes + (this.#tables.get(file)?.byteLength ?? 0), 0);
@@ -60,7 +63,7 @@ class ScannedValue implements CompressedValue {
       this.#table = this.checksums.tableOf(valueFile);
     }
     const table = this.#table;
-    // The format allows more rows in a block than this release writes.
+    // An entry has `rowsMax` slots, but the format allows more rows. Caching those would overwrite the next entry.
     if (table === undefined || block.position >= packedBlock.rowsMax) return this.#compute();
     const entry = blockNumber * entryWords;
     if (table[entry] !== storedChecksum) {

@@ -23,15 +23,15 @@ export class ValueFile {
   /** What `length` would be without compression. Quotas and `droppedBytes` count uncompressed bytes. */
   plainBytes = 0;
   /**
-   * Keeps the collector from trying again to compress rows that do not shrink. It is not stored, so a restart resets
-   * it.
+   * Keeps `Collector`, which copies files to reclaim space and to compress them, from trying again on rows that do not
+   * shrink. It is not stored, so a restart resets it.
    */
   wasCompressionTried = false;
   rows = 0;
   droppedRows = 0;
   /** Size of the dropped rows. */
   droppedBytes = 0;
-  /** The number of drop lists in the catalog for this file. */
+  /** How many drop lists the catalog has for this file. A drop list is an entry with the numbers of dropped rows. */
   dropLists = 0;
   /** One bit per row: 1 when dropped. */
   #dropped = new Uint32Array(0);
@@ -156,8 +156,8 @@ export class ValueFile {
   }
 
   /**
-   * Deletes a file that is not in the catalog. It is unlinked immediately. Closing it then frees its blocks, which is
-   * the slow part. The next start deletes a file that is left over.
+   * Deletes a file that is no longer in the catalog. Unlinking it while it is open is fast, and leaves the slow freeing
+   * of its disk space to the asynchronous close. If the deletion fails, the next start deletes the file.
    */
   async remove(): Promise<void> {
     try {
@@ -171,8 +171,8 @@ export class ValueFile {
 }
 
 /**
- * Opens a value file, read-only if necessary, because rescue tools link to files that may be on a read-only disk. Full
- * files are never written, except to truncate an uncommitted tail, which then fails.
+ * Opens a value file. Falls back to read-only, because rescue tools link to files that may be on a read-only disk. That
+ * is enough for a file that no longer grows, unless it has an uncommitted tail: `recover` then fails to truncate it.
  */
 function openForUse(io: Io, path: string): OpenFile {
   try {

@@ -1,8 +1,14 @@
-/** The two things that the write history records about a revision, and their encodings. */
+/**
+ * The two things that the write history records about a revision, its author and its time, and their encodings. Each is
+ * stored once per run: a range of consecutive revisions that share the value.
+ */
 import { utf8 } from '../../base/bytes.js';
 import type { RunCodec } from './run-log.js';
 
-/** Stands for the user of a revocation. An expiry is proposed in root's name, and must not read as root's deletion. */
+/**
+ * The author of deletions that the end of a lease caused. An expiry is proposed in root's name, so the history would
+ * otherwise say that root deleted the keys.
+ */
 export const leaseEnded = Symbol('lease ended');
 
 /** The name of a user, which is empty while authentication is off. */
@@ -34,13 +40,17 @@ export function authorCodec(): RunCodec<Author> {
   };
 }
 
-/** Writes the change of the upper bound, with its sign in the lowest bit, and then the width plus 1, or 0 for none. */
+/**
+ * Writes two numbers: the change in `notAfterMs` since the previous run, with its sign in the lowest bit, and then
+ * `notAfterMs - notBeforeMs + 1`, or 0 if `notBeforeMs` is unknown.
+ */
 export function timeCodec(): RunCodec<TimeBounds> {
   let previousMs = 0;
   return {
     write(to, { notBeforeMs, notAfterMs }) {
       const stepMs = notAfterMs - previousMs;
-      // Times are doubles in V8. Passing one to `varint` would slow that method down for every message.
+      // A time is too large for V8's small integers. If `varint` got one, V8 would recompile it for doubles, and every
+      // message is written with that method. So these numbers go through `uint64`.
       to.uint64(BigInt(2 * Math.abs(stepMs) + Number(stepMs < 0)));
       to.uint64(BigInt(notBeforeMs === 0 ? 0 : notAfterMs - notBeforeMs + 1));
       previousMs = notAfterMs;

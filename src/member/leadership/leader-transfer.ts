@@ -17,7 +17,7 @@ import type { Peers } from '../ports/peers.js';
 import type { OutgoingSnapshots } from '../snapshot/outgoing-snapshots.js';
 
 export interface TransferWaiter extends Waiter {
-  /** Set for `move-leader`. */
+  /** An operator requested the transfer with `move-leader`, so priorities do not undo it at once. */
   readonly isOperator?: true;
   moved(): void;
 }
@@ -154,6 +154,9 @@ export class LeaderTransfer {
   /**
    * Picks a connected voter: first one that keeps up and is not installing a snapshot, then by priority, then by log
    * length. As in etcd, ties go to the one that has been connected longest.
+   *
+   * Priority counts only among voters that keep up. A CORRUPT alarm disables it, because the preferred voter may be the
+   * corrupt one, and as leader it would spread its data through snapshots.
    */
   #chooseTransferee(ids: ReadonlySet<MemberId>): MemberId | undefined {
     const { member, node, appendTimes, snapshotSends, peers, alarms, heartbeatMs } = this.#deps;

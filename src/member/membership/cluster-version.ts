@@ -1,7 +1,7 @@
 /**
- * Keeps the cluster's version up to date while this member leads. When its term opens, and every 4 seconds after that,
- * the leader asks all members for their versions and proposes the resulting cluster version. It also ends a downgrade
- * that has reached its target.
+ * Keeps the cluster's version up to date while this member leads. Once it has applied the first entry of its term, and
+ * every 4 seconds after that, the leader asks all members for their versions and proposes the resulting cluster
+ * version. It also ends a downgrade that has reached its target.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';

@@ -1,9 +1,10 @@
 /**
  * Validates the messages of peers before raft sees them.
  *
- * The codec has already checked their format, and the transport has checked the sender's cluster. This module checks
- * what raft and the state machine rely on: no peer impersonates this member or its storage, no sender was removed, no
- * number is so high that incrementing it would overflow, and every member can read what is proposed.
+ * The transport has checked the sender's cluster, and `wire/peer/validate.ts` has bounded the terms and indexes,
+ * including those of appended entries. This module checks what raft and the state machine rely on: no peer impersonates
+ * this member or its storage, no sender was removed, and every member can read what is proposed. As a second guard, it
+ * bounds the message's term, index and commit index, and a snapshot's index.
  */
 import { kindOf } from '../../apply/request-table.js';
 import type { MemberId } from '../../base/ids.js';

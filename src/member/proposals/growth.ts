@@ -1,7 +1,7 @@
 /**
- * Distinguishes writes that create keys from updates, which clients need in order to free space. Kubernetes updates a
- * pod before it deletes it, its controllers update their leases to stay active, and it writes a marker before it
- * compacts.
+ * Distinguishes writes that create keys from updates. In a shortage, a member rejects the former but admits updates,
+ * because freeing space depends on them: Kubernetes updates a pod before it deletes it, its controllers update their
+ * leases to stay active, and it writes a marker before it compacts.
  */
 import { equalBytes } from '../../base/bytes.js';
 import { type KeyIndex, KeyState } from '../../mvcc/key-index.js';
@@ -21,7 +21,8 @@ export function createsKey(op: RequestOp, index: KeyIndex): boolean {
   if (op.kind === 'put') return !index.find(op.key, state) && !equalBytes(op.key, kubernetesCompactKey);
   if (op.kind !== 'txn') return false;
   const creates = (inner: RequestOp) => createsKey(inner, index);
-  // An update guarded by mod revision creates nothing: if the key was just deleted, it must fail as a conflict.
+  // An update guarded by mod revision creates nothing: if the key was just deleted, the compare fails. Counting it as a
+  // creation would give the client a shortage error in place of the conflict that it expects.
   const isGuarded = op.compare.some(
     (each) =>
       comparesModRevisionOfExistingKey(each) &&

@@ -47,7 +47,7 @@ export class ProposalForwarding {
   #term = 0;
   /** Proposals up to this id are never sent again. */
   #resendOnlyAfterId = -1;
-  /** The highest id already counted as `uncommittedEntries`, so that no proposal is counted twice. */
+  /** The highest id counted as delayed by Raft's limit on uncommitted entries, so that none is counted twice. */
   #lastCountedId = -1;
   #held: Message[] = [];
   #heldBytes = 0;
@@ -57,7 +57,7 @@ export class ProposalForwarding {
     this.#deps = deps;
   }
 
-  /** Whether an entry of a later term has been applied since the last `offer`, which settles the earlier proposals. */
+  /** Whether an entry of a term after `#term` has been applied. Bound proposals still in flight are then lost. */
   get hasAppliedLaterTerm(): boolean {
     return this.#deps.applier.appliedTerm > this.#term;
   }
@@ -90,7 +90,10 @@ export class ProposalForwarding {
     return taken;
   }
 
-  /** Sends entries to the leader, bound to its term. Raft would forward them without one. */
+  /**
+   * Stands in for `RawNode.propose` in `batch.offer`. Raft forwards a proposal with term 0. This sets the current term,
+   * which binds the proposal to it.
+   */
   propose(payloads: readonly Bytes[]): undefined {
     const { id, lead, term } = this.#deps.node.raft;
     const message = newMessage(messageType.prop, lead);
@@ -100,7 +103,10 @@ export class ProposalForwarding {
     this.#deps.send(message);
   }
 
-  /** Stops the proposals in flight from being resent, because they may commit without this member seeing it. */
+  /**
+   * Called when a snapshot replaces entries, and after sending unbound proposals. The proposals in flight may then be
+   * in the snapshot, or be committed in a later term, so resending them could apply them twice.
+   */
   disableResendInFlight(): void {
     this.#resendOnlyAfterId = this.#deps.batch.highestTakenId;
   }

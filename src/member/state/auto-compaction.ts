@@ -1,6 +1,6 @@
 /**
- * Proposes automatic compactions, and saves the samples of the periodic mode, so that a member that restarts more often
- * than its retention still compacts.
+ * Proposes automatic compactions. The periodic mode samples the revision over time, and compacts to a sample that is as
+ * old as the retention period. The samples are saved, or a member that always restarts sooner would never compact.
  *
  * The samples are stored in a member-local record, and committed together with their revisions. Snapshots and backups
  * omit such records, so a restored cluster starts afresh. Whatever is lost in a crash only delays a compaction.
@@ -105,7 +105,10 @@ export class AutoCompactionTask {
   }
 }
 
-/** Thins the samples to keep the record small. They are spaced by age, so thinning them again loses little. */
+/**
+ * Keeps samples that are a minimum age apart, so that the record stays small. Keeping every nth sample instead would
+ * thin the old ones further after each restart.
+ */
 function downsample(samples: readonly Sample[]): Sample[] {
   const distanceMs = (samples[0]?.ageMs ?? 0) / savedSamplesMax;
   const kept: Sample[] = [];

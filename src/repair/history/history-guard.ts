@@ -43,7 +43,7 @@ export interface HistoryGuardDeps {
   readonly world: Pick<World, 'send' | 'peers' | 'sampleReceivedSnapshot' | 'hasReceivedSnapshot'>;
   /** Catches storage errors in the callbacks that read values. */
   readonly boundary: Pick<ErrorBoundary, 'run'>;
-  /** The repair state on disk. Undefined for a member in memory, which starts no history checks. */
+  /** The repair state on disk. Undefined for a member without a data directory, which starts no history checks. */
   readonly directory: RepairDirectory | undefined;
   readonly lastDroppedRequest?: DroppedRequest | undefined;
   /** Whether this member's hash differed from a quorum's. If so, its values are not used in history checks. */

@@ -5,7 +5,7 @@ import type { Lifecycle, LifecycleEvent } from './lifecycle.js';
 
 export interface LifecycleLink extends LifecycleReporter {
   readonly lifecycle: Lifecycle;
-  /** Undefined for a member in memory. */
+  /** Undefined if the member has no data directory. */
   readonly directory: RepairDirectory | undefined;
   report(event: LifecycleEvent): void;
 }

@@ -22,6 +22,7 @@ export class RepairPeers {
     this.#setMembers(identity.members);
   }
 
+  /** Asks the peers for their state, and whether their history includes `localEnd`, where this member's ends. */
   survey(localEnd: HistoryMark, done: (survey: HistorySurvey) => void): void {
     const { connection, identity, electionMs } = this;
     surveyHistories(
@@ -29,8 +30,8 @@ export class RepairPeers {
       this.members,
       (survey) => {
         const { state, members = this.members } = newestResult(survey, identity.memberId, localEnd) ?? {};
-        // Keep learners that an etcd peer does not list, because etcd does not say how old its list is. A list from
-        // before a replica was added would make this member forget the only peer that can send it a database.
+        // etcd does not say how old its member list is, so the list may predate a learner. Keep such learners: one of
+        // them may be the only peer that can send this member a database.
         const isUnlistedLearner = ({ id, isLearner }: Member) => isLearner && !members.some((each) => each.id === id);
         const kept = state?.kind === 'etcd' ? this.members.filter(isUnlistedLearner) : [];
         this.#setMembers([...members, ...kept]);
@@ -52,7 +53,10 @@ export class RepairPeers {
   }
 }
 
-/** The result of the peer that has applied most, among those that list this member and at least one other. */
+/**
+ * The result whose member list to adopt: that of the peer that has applied most, and no less than this member. A peer
+ * that is not `intact` counts as level with this member. A list must name this member, and another one to repair from.
+ */
 function newestResult(survey: HistorySurvey, own: MemberId, { index }: HistoryMark): HistoryResult | undefined {
   const appliedOf = ({ state }: HistoryResult) => (state.kind === 'intact' ? state.applied : index);
   return [...survey.values()]

@@ -139,7 +139,7 @@ export class IndexSaver {
     } catch (cause) {
       if (isBug(cause)) throw cause;
       this.#pausedUntilMs = this.#io.nowMs() + retryDelayMs;
-      log.warn('failed to save the key index; the next start rebuilds it', { error: errorText(cause) });
+      log.warn('failed to save the key index; the next start may take longer', { error: errorText(cause) });
       await this.#io.remove(`${path}.tmp`).catch(() => {});
     }
   }

@@ -6,7 +6,7 @@ import type { MemberId } from '../../base/ids.js';
 import { newMessage } from '../../raft/message.js';
 import { RequestHeader, raftRequestSize, writeRaftRequest } from '../../wire/messages/raft-request.js';
 import { Writer } from '../../wire/proto/writer.js';
-import { type Entry, type MessageType, messageType } from '../../wire/raftpb/types.js';
+import { type Entry, type MessageType, messageType, type Snapshot } from '../../wire/raftpb/types.js';
 import { validateMessage } from './incoming.js';
 
 const own = 1n as MemberId;
@@ -48,6 +48,16 @@ test('a message type of a later version does not reach raft', () => {
     const message = { ...newMessage(type as MessageType, own), from: 2n as MemberId, term: 1 };
     equal(validateMessage(message, own, members), 'ignored Raft message of an unknown type');
   }
+});
+
+test('a snapshot with an impossible index is not reported as missing', () => {
+  const message = { ...newMessage(messageType.snap, own), from: 2n as MemberId, term: 1 };
+  equal(validateMessage(message, own, members), 'rejected Raft snapshot message without a snapshot');
+  const snapshot = { metadata: { index: 2 ** 51, term: 1 } } as Snapshot;
+  equal(
+    validateMessage({ ...message, snapshot }, own, members),
+    'rejected Raft message with an impossible term or index',
+  );
 });
 
 test('no peer can append, vote or acknowledge in the name of this member', () => {

@@ -34,8 +34,8 @@ export function validateMessage(
   if (!isKnownType(type)) return 'ignored Raft message of an unknown type';
   if (isLocalTarget(from) || isLocalMessage(type)) return 'rejected local Raft message from a peer';
   if (from === selfId && !mayLoopBack(type)) return 'rejected local Raft message from a peer';
-  const isNearOverflow =
-    message.term > termOrIndexMax || message.index > termOrIndexMax || message.commit > termOrIndexMax;
+  const snapshotIndex = message.snapshot?.metadata.index ?? 0;
+  const isNearOverflow = Math.max(message.term, message.index, message.commit, snapshotIndex) > termOrIndexMax;
   if (isNearOverflow) return 'rejected Raft message with an impossible term or index';
   const { entries } = message;
   switch (type) {
@@ -47,9 +47,7 @@ export function validateMessage(
         ? undefined
         : 'rejected Raft read index without a name';
     case messageType.snap:
-      return message.snapshot !== undefined && message.snapshot.metadata.index <= termOrIndexMax
-        ? undefined
-        : 'rejected Raft snapshot message without a snapshot';
+      return message.snapshot !== undefined ? undefined : 'rejected Raft snapshot message without a snapshot';
     default:
       return undefined;
   }

@@ -7,7 +7,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { startCluster } from '../harness/cluster.js';
-import { GoLoad } from '../harness/loaded-cluster/go-load.js';
+import { GoLoad } from '../harness/history/go-load.js';
 import { Member } from '../harness/member.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';

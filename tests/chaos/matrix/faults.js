@@ -37,7 +37,7 @@ import { Firewall } from './firewall.js';
  * @property {true} [faultyDevice]
  * @property {true} [faultyLinks]
  * @property {string[]} [memberFlags]
- * @property {string[]} [userFlags] For `tests/go/cluster/users`.
+ * @property {string[]} [userFlags] For `tests/go/users`.
  */
 
 /** @type {Record<string, Fault>} */

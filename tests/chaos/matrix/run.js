@@ -21,7 +21,7 @@ const usage = `usage: node tests/chaos/matrix/run.js [--resume] [CELL | FAULT | 
   --resume  judge the cells that are recorded in tmp/matrix without running them again
 
 cells: ${cells.map(({ name }) => name).join(' ')}`;
-const goPrograms = ['etcd', 'cloud', 'cluster/users'];
+const goPrograms = ['etcd', 'cloud', 'users'];
 
 /** @type {(cell: Cell) => string} */
 const folderOf = ({ name }) => join(root, 'tmp', 'matrix', name);

@@ -142,7 +142,7 @@ export class Trial {
   async #startUsers() {
     const ttls = [`-lease-ttl=${leaseSeconds}`, `-lock-ttl=${lockSeconds}`, `-expiry-ttl=${expirySeconds}`];
     const flags = [...ttls, ...(this.#cell.fault.userFlags ?? [])];
-    const users = startProcess(this.#scope, commandOf('cluster/users', ...flags, ...this.#cluster.urls), {
+    const users = startProcess(this.#scope, commandOf('users', ...flags, ...this.#cluster.urls), {
       onOutput: (child) => {
         const lines = child.stdout.split('\n');
         child.stdout = lines.pop() ?? '';

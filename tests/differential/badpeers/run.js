@@ -29,7 +29,7 @@ const { values: options } = parseArgs({
 });
 const { seed, verbose } = options;
 // A build would block this process while the other parts run.
-for (const name of ['etcd', 'cluster/load', 'cluster/badpeers']) goProgram(name);
+for (const name of ['etcd', 'history', 'cluster/badpeers']) goProgram(name);
 
 describe('invalid input from peers', { concurrency: Number(options.atOnce) }, () => {
   for (const part of options.only.split(',')) {

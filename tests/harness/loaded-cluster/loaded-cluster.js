@@ -12,7 +12,7 @@ import { Member } from '../member.js';
 import { defer, tempDir } from '../scope.js';
 import { waitFor } from '../wait.js';
 import { awaitLeaseEnds, compareMembers } from './agreement.js';
-import { GoLoad } from './go-load.js';
+import { GoLoad } from '../history/go-load.js';
 import { monitorLeaders } from './leader-monitor.js';
 import { Node } from './node.js';
 import { snapshotFlags } from './snapshots.js';
@@ -21,7 +21,7 @@ import { Timeline } from './timeline.js';
 /** @import { Scope } from '../scope.js' */
 /** @typedef {{ seed?: number, flags?: string[], verbose?: boolean }} Options */
 
-/** The same as in `tests/go/cluster/load`. With the usual one, leaders on a busy machine often lose their followers. */
+/** The same as in `tests/go/history`. With the usual one, leaders on a busy machine often lose their followers. */
 const electionTimeoutMs = 3000;
 /** A step usually takes a second or two, but the machine may be busy, and the load goes on. */
 const stepTimeoutMs = 600_000;

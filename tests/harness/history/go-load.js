@@ -1,22 +1,22 @@
 // @ts-check
-/** Controls the load from Go's own client, `tests/go/cluster/load`, and checks the history that it has recorded. */
+/** Controls the load from Go's own client, `tests/go/history`, and checks the history that it has recorded. */
 import { createReadStream } from 'node:fs';
 import { request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { Checker, mergeEvents } from '../history/checker.js';
-import { History } from '../history/history.js';
-import { Model } from '../history/model.js';
+import { Checker, mergeEvents } from './checker.js';
+import { History } from './history.js';
+import { Model } from './model.js';
 import { freePort } from '../member.js';
 import { startProcess } from '../processes.js';
 import { commandOf } from '../programs.js';
 import { tempDir } from '../scope.js';
 import { waitFor } from '../wait.js';
 
-/** @import { Watch } from '../history/checker.js' */
+/** @import { Watch } from './checker.js' */
 /** @import { Scope } from '../scope.js' */
-/** @import { Failure } from './timeline.js' */
+/** @import { Failure } from '../loaded-cluster/timeline.js' */
 
 export class GoLoad {
   #port;
@@ -47,7 +47,7 @@ export class GoLoad {
     this.#file = join(tempDir(scope), 'history.jsonl');
     this.#process = startProcess(
       scope,
-      commandOf('cluster/load', `-listen=127.0.0.1:${port}`, `-seed=${seed}`, `-base=${base}`),
+      commandOf('history', `-listen=127.0.0.1:${port}`, `-seed=${seed}`, `-base=${base}`),
     );
   }
 

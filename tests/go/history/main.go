@@ -1,6 +1,6 @@
 // A random, seeded load from Go's own client. It records every call and every event for the history checker.
 //
-// tests/harness/loaded-cluster/go-load.js controls it: a command is a POST to /NAME, with JSON in both directions.
+// tests/harness/history/go-load.js controls it: a command is a POST to /NAME, with JSON in both directions.
 package main
 
 import (

@@ -5,10 +5,10 @@ import { get } from 'node:http';
 import { basename, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createCluster } from '../../harness/cluster.js';
-import { run, startProcess } from '../../harness/processes.js';
+import { run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { defer } from '../../harness/scope.js';
-import { waitFor } from '../../harness/wait.js';
+import { startUsers } from '../../harness/users.js';
 import { Disk } from './disk.js';
 import { everyone, expirySeconds, leaseSeconds, lockSeconds, recoveredAtMs, settledMs } from './recording.js';
 
@@ -142,18 +142,7 @@ export class Trial {
   async #startUsers() {
     const ttls = [`-lease-ttl=${leaseSeconds}`, `-lock-ttl=${lockSeconds}`, `-expiry-ttl=${expirySeconds}`];
     const flags = [...ttls, ...(this.#cell.fault.userFlags ?? [])];
-    const users = startProcess(this.#scope, commandOf('users', ...flags, ...this.#cluster.urls), {
-      onOutput: (child) => {
-        const lines = child.stdout.split('\n');
-        child.stdout = lines.pop() ?? '';
-        for (const line of lines) this.#events.push(JSON.parse(line));
-      },
-    });
-    this.#users = users;
-    await waitFor('the users', () => {
-      ok(users.isRunning, users.tail);
-      return this.#events.some(({ kind }) => kind === 'started');
-    });
+    this.#users = (await startUsers(this.#scope, [...flags, ...this.#cluster.urls], this.#events)).process;
   }
 
   #watchMembers() {

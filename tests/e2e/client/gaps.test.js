@@ -10,15 +10,16 @@ import { createCluster, startCluster } from '../../harness/cluster.js';
 import { ControlGroup } from '../../harness/control-group.js';
 import { freePort } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
-import { commandOf, releaseFolder, root } from '../../harness/programs.js';
+import { commandOf, goProgram, releaseFolder, root } from '../../harness/programs.js';
 import { lastRelease } from '../../harness/releases.js';
 import { defer, tempDir } from '../../harness/scope.js';
 import { SmallDisk } from '../../harness/small-disk.js';
-import { waitFor } from '../../harness/wait.js';
+import { lostLeasesIn, startProbe } from '../../harness/users.js';
 
 const release = lastRelease.commit;
 const faultMs = 13_000;
-const goUser = commandOf('gaps');
+// A build would block the clients in this process.
+goProgram('users');
 
 /** Starts a read and a write every 100 ms. Resolves to a function that returns the longest gaps, and what was lost. */
 async function startUser(t, folder, urls, options = {}) {
@@ -47,10 +48,24 @@ async function startUser(t, folder, urls, options = {}) {
   };
 }
 
+/** The same with Go's client. */
 async function startGoUser(t, ...args) {
-  const user = startProcess(t, [...goUser, ...args]);
-  await waitFor('the Go client', () => user.tail.includes('ready'));
-  return () => user.stop().then(() => JSON.parse(user.tail.trim().split('\n').at(-1)));
+  const stop = await startProbe(t, ['-calls=read,write', '-watch', '-timeout=3s', '-leases=20', ...args]);
+  return async () => {
+    const stoppedMs = Date.now();
+    const events = await stop();
+    const [reads, writes, watched] = ['read', 'write', 'watch'].map((wanted) => {
+      const times = events.filter(({ kind, error }) => kind === wanted && !error).map(({ atMs }) => atMs);
+      return Math.max(0, ...times.map((atMs, i) => (times[i + 1] ?? stoppedMs) - atMs));
+    });
+    return {
+      reads,
+      writes,
+      events: watched,
+      failed: events.filter(({ error }) => error).length,
+      lost: lostLeasesIn(events),
+    };
+  };
 }
 
 const line = ({ reads, writes, events, failed, lost }) =>

@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"log"
 	"math/rand"
+	"net"
 	"os"
 	"sort"
 	"strings"
@@ -19,11 +20,13 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
 )
 
 var (
 	endpoint  = flag.String("endpoint", "127.0.0.1:2379", "endpoint, or several separated by commas: connections are spread over them")
-	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases | create-pods | list-pods, or one of features.go")
+	work      = flag.String("work", "put", "put | get | txn | range | watch | fill | connect | kubernetes | node-leases | create-pods | list-pods | resume-watches | stream-renewals, or one of features.go or floods.go")
 	system    = flag.String("system", "etcd", "etcd; consul, json or v2, which can only put, fill and get; or http, which sends -request")
 	request   = flag.String("request", "", "METHOD PATH [BODY], in which {key} and {value} are replaced, or {key64} and {value64} for base64")
 	events    = flag.Int("events", 0, "the response to -request is a watch, which is read up to this many events")
@@ -47,6 +50,8 @@ var (
 	arrivals  = flag.Float64("pace", 0, "operations a second; latency then counts from when an operation was due")
 	interval  = flag.Duration("interval", 10*time.Second, "time between Kubernetes' lists and compactions")
 	watchers  = flag.Int("watchers", 3, "watchers of each kind of Kubernetes object")
+	from      = flag.String("from", "", "the local IP address, by which a member tells this client from others")
+	revisions = flag.Int64("revisions", 20000, "old watches start at one of so many first revisions")
 	emulators = flag.String("emulators", "", "processes that slow down disks and links, separated by commas")
 	pid       = flag.String("pid", "", "server process whose CPU time and memory are measured, or several separated by commas: they are summed")
 )
@@ -79,7 +84,7 @@ func main() {
 		if *balanced {
 			own = endpoints
 		}
-		c, err := clientv3.New(clientv3.Config{Endpoints: own, DialTimeout: 10 * time.Second, TLS: secure, Username: name, Password: password})
+		c, err := clientv3.New(clientv3.Config{Endpoints: own, DialTimeout: 10 * time.Second, TLS: secure, Username: name, Password: password, Logger: logger(), DialOptions: dialOptions()})
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -114,11 +119,41 @@ func main() {
 		print(watch(pool))
 		return
 	}
+	if *work == "resume-watches" {
+		print(resumeWatches(pool))
+		return
+	}
+	if *work == "stream-renewals" {
+		print(streamRenewals(pool[0]))
+		return
+	}
+	if call := floodOf(*work); call != nil {
+		print(flood(pool, call))
+		return
+	}
 	if *work == "range" {
 		fillRange(pool[0])
 	}
 	op := operation()
 	print(drive(func(client int, r *rand.Rand, n int64) error { return op(pool[client%len(pool)], r, n) }))
+}
+
+func dialOptions() []grpc.DialOption {
+	if *from == "" {
+		return nil
+	}
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(*from)}}
+	return []grpc.DialOption{grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
+		return dialer.DialContext(ctx, "tcp", address)
+	})}
+}
+
+// logger silences a flood, whose client would log each of its many errors.
+func logger() *zap.Logger {
+	if strings.HasPrefix(*work, "flood-") {
+		return zap.NewNop()
+	}
+	return nil
 }
 
 // call is one measured operation. `client` is the caller's number, and `n` counts the calls of all callers.

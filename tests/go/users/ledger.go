@@ -53,7 +53,7 @@ func (l *ledger) audit(users []*user) {
 }
 
 func (l *ledger) auditMember(u *user) (hash uint32, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 2*requestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), 2**requestTimeout)
 	defer cancel()
 	stored, err := u.client.Get(ctx, keyPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {

@@ -16,10 +16,9 @@ import (
 )
 
 const (
-	requestTimeout = 5 * time.Second
-	pace           = 100 * time.Millisecond
-	leasesEach     = 5
-	burstWriters   = 3
+	pace         = 100 * time.Millisecond
+	leasesEach   = 5
+	burstWriters = 3
 	// A lease with this TTL outlasts every fault.
 	longTTL = 3600
 )
@@ -35,7 +34,7 @@ func newUser(member int, endpoints []string, written *ledger) *user {
 	// With the default, the time to recover would be that of the client's backoff.
 	redial := grpc.WithConnectParams(grpc.ConnectParams{
 		Backoff:           backoff.Config{BaseDelay: pace, Multiplier: 1, MaxDelay: pace},
-		MinConnectTimeout: requestTimeout,
+		MinConnectTimeout: *requestTimeout,
 	})
 	client, err := clientv3.New(clientv3.Config{
 		Endpoints:   endpoints,
@@ -51,11 +50,7 @@ func (u *user) start(running, holding context.Context) {
 	load(running, u, u, u)
 	u.contend(running, holding, "lock")
 	for range leasesEach {
-		session := u.session(*leaseTTL)
-		go func() {
-			<-session.Done()
-			report("leaseLost", u.member, 0, nil)
-		}()
+		u.keptSession()
 		// A fault then meets the leases at different points between two renewals.
 		time.Sleep(time.Duration(*leaseTTL) * time.Second / 3 / leasesEach)
 	}
@@ -97,9 +92,9 @@ func (u *user) awaitConnections(running context.Context) {
 func load(running context.Context, writer, reader, renewer *user) {
 	lease, err := renewer.client.Grant(running, longTTL)
 	must(err)
-	go writer.repeat(running, "write", writer.write)
-	go reader.repeat(running, "read", reader.read)
-	go renewer.repeat(running, "renewal", func(ctx context.Context) error {
+	go writer.repeat(running, pace, "write", writer.write)
+	go reader.repeat(running, pace, "read", reader.read)
+	go renewer.repeat(running, pace, "renewal", func(ctx context.Context) error {
 		_, err := renewer.client.KeepAliveOnce(ctx, lease.ID)
 		return err
 	})
@@ -126,8 +121,8 @@ func (u *user) expire(running, holding context.Context) {
 }
 
 // repeat does not wait for responses, so a gap between two successes is the member's and not a timeout of ours.
-func (u *user) repeat(running context.Context, kind string, call func(context.Context) error) {
-	for ticks := time.Tick(pace); running.Err() == nil; <-ticks {
+func (u *user) repeat(running context.Context, every time.Duration, kind string, call func(context.Context) error) {
+	for ticks := time.Tick(every); running.Err() == nil; <-ticks {
 		go u.request(kind, call)
 	}
 }
@@ -144,7 +139,7 @@ func (u *user) burst() {
 }
 
 func (u *user) request(kind string, call func(context.Context) error) {
-	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), *requestTimeout)
 	defer cancel()
 	began := time.Now()
 	err := call(ctx)
@@ -203,6 +198,16 @@ func (u *user) contend(running, holding context.Context, kind string) {
 func (u *user) session(ttl int) *concurrency.Session {
 	session, err := concurrency.NewSession(u.client, concurrency.WithTTL(ttl))
 	must(err)
+	return session
+}
+
+// keptSession keeps a lease alive, and reports if it is lost.
+func (u *user) keptSession() *concurrency.Session {
+	session := u.session(*leaseTTL)
+	go func() {
+		<-session.Done()
+		report("leaseLost", u.member, 0, nil)
+	}()
 	return session
 }
 

@@ -312,7 +312,7 @@ export const suites = [
   {
     name: 'failpoints',
     commands: [nodeTest('tests/chaos/failpoints/under-load.test.js')],
-    needs: [],
+    needs: ['go'],
     release: true,
     proves: 'a crash, an error or a sleep at each failpoint under load loses no write, read or event',
   },
@@ -339,15 +339,9 @@ export const suites = [
     proves: 'Go and Quorate members share a cluster, whichever leads, falls behind, joins or leaves',
   },
   {
-    name: 'failures',
-    commands: [['tests/chaos/failures/run.js']],
-    needs: [],
-    proves: 'killing, pausing and isolating members loses no write and causes no stale read',
-  },
-  {
     name: 'soak',
     commands: [nodeTest('tests/chaos/soak.test.js')],
-    needs: [],
+    needs: ['go'],
     alone: 'time',
     proves: 'a cluster loses nothing in a quarter of an hour of kills, partitions, damage, and wiped and full disks',
   },
@@ -609,7 +603,7 @@ export const suites = [
     commands: [
       oneByOne('tests/e2e/upgrade.test.js', 'tests/e2e/upgrade-entries.test.js', 'tests/e2e/write-history.test.js'),
     ],
-    needs: ['git', 'npm'],
+    needs: ['go', 'git', 'npm'],
     release: true,
     proves: 'a cluster with users, quotas and backups upgrades from the last release and rolls back, under writes',
   },

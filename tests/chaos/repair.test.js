@@ -13,7 +13,7 @@ import { call, hashesOf } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const flags = ['--snapshot-count=50', '--heartbeat-interval=50', '--election-timeout=500'];
-const rates = { puts: 300, gets: 100 };
+const rate = 500;
 const folders = { values: ['snap', 'values'], log: ['wal'] };
 
 /** Overwrites some bytes near the beginning of the oldest value file, or of the newest segment of the log. */
@@ -61,7 +61,7 @@ async function valueAt(member, key) {
 
 test('a follower repairs its values and its log under load, without an election', async (t) => {
   const cluster = await startCluster(t, { flags: ['--snapshot-count=50', '--election-timeout=4000'] });
-  const workload = new Workload(t, cluster, { rates });
+  const workload = await Workload.open(t, cluster, { rate });
   const leader = await cluster.leader();
   const victim = cluster.members.find((member) => member !== leader);
   const { problems } = await workload.round(async () => {
@@ -100,7 +100,7 @@ test('a leader that reads damaged values repairs itself in the same process', as
 test('a member repairs its log and its values from a Go leader', async (t) => {
   const goFlags = [...flags, '--snapshot-catchup-entries=500'];
   const cluster = await startCluster(t, { programs: ['quorate', 'etcd', 'etcd'], flags: goFlags });
-  const workload = new Workload(t, cluster, { rates });
+  const workload = await Workload.open(t, cluster, { rate });
   const [victim] = cluster.members;
   await victim.stop();
   await cluster.leader();

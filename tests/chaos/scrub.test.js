@@ -220,7 +220,7 @@ for (const program of ['etcd-3.5', 'etcd-3.6', 'etcd']) {
     await own.stop();
     own.flags = [...flags, '--hash-check-interval=100ms', '--scrub-interval=300ms'];
     await cluster.start(own).ready();
-    const workload = new Workload(t, cluster, { rates: { puts: 600, gets: 50 } });
+    const workload = await Workload.open(t, cluster, { rate: 1000 });
     const { problems } = await workload.round(async () => {});
     deepEqual(problems, []);
     const etcd = own.connect();

@@ -1,6 +1,6 @@
 /**
  * The faults of `soak.test.js`. Each ends when its victim is whole again, so only one member is damaged at a time, and
- * resolves to the victim's name. The first member is paused and cut off like the others, but never restarted or damaged.
+ * resolves to the victim's name, if any. The first member is paused and cut off like the others, but never restarted or damaged.
  */
 import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +10,19 @@ import { damageLog, damageValues, filesOf, untilScrubbedClean } from './live-dam
 
 const anyOf = ({ cluster, random }) => random.pick(cluster.members);
 const victimOf = ({ cluster, random }) => random.pick(cluster.members.slice(1));
+/** Short times are as frequent as long ones. */
+const between = (random, minMs, maxMs) => minMs * (maxMs / minMs) ** (random.below(1000) / 1000);
+
+/** More than can be in flight when a fault begins, so the cluster must serve during the fault. */
+const writesToProveService = 350;
+/** Each returns the blocked links, as pairs of a sender and a receiver. */
+const oneWayPartitions = [
+  (leader, follower) => [[leader, follower]],
+  (leader, follower) => [[follower, leader]],
+  (_leader, follower, other) => [[follower, other]],
+  (leader, ...followers) => followers.map((follower) => [follower, leader]),
+  (leader, ...followers) => followers.map((follower) => [leader, follower]),
+];
 
 export const faults = {
   async kill(world) {
@@ -53,6 +66,50 @@ export const faults = {
       if (!isOneWay) cluster.links.blackhole(other, victim);
     }
     await sleep(holdMs);
+    cluster.links.heal();
+    return victim.name;
+  },
+  /** Each shape lasts from less than an election timeout to longer than idle connections live. */
+  async 'one-way'({ cluster, random, workload }) {
+    for (const linksOf of oneWayPartitions) {
+      const leader = await cluster.leader();
+      const followers = random.shuffle(cluster.members.filter((member) => member !== leader));
+      for (const [from, to] of linksOf(leader, ...followers)) cluster.links.blackhole(from, to);
+      await workload.writes(writesToProveService);
+      await sleep(between(random, 200, 8000));
+      cluster.links.heal();
+    }
+  },
+  /** A forwarded proposal must not be sent again on the next connection. */
+  async 'flaky-links'({ cluster, random, workload }) {
+    cluster.links.delay(random.pick(cluster.members), random.pick(cluster.members), 1 + random.below(100));
+    for (let cuts = 1 + random.below(5); cuts > 0; cuts--) {
+      const [from, to] = random.shuffle([...cluster.members]);
+      cluster.links.cut(from, to);
+      await sleep(random.below(500));
+    }
+    await workload.writes(writesToProveService);
+    cluster.links.heal();
+  },
+  async 'paused-leader'({ cluster, random }) {
+    const leader = await cluster.leader();
+    leader.pause();
+    await sleep(between(random, 100, 10_000));
+    leader.resume();
+    return leader.name;
+  },
+  /** A follower keeps its connections, and misses more entries than the leader keeps for it. */
+  async 'far-behind'({ cluster, random, workload }) {
+    const leader = await cluster.leader();
+    const victim = random.pick(cluster.members.filter((member) => member !== leader));
+    if (random.oneIn(2)) victim.pause();
+    else
+      for (const other of cluster.members.filter((member) => member !== victim)) {
+        cluster.links.blackhole(victim, other);
+        cluster.links.blackhole(other, victim);
+      }
+    await workload.writes(7000);
+    victim.resume();
     cluster.links.heal();
     return victim.name;
   },

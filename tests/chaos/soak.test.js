@@ -23,7 +23,7 @@ import { MemoryWatch } from './soak-memory.js';
 const totalMs = Number(process.env.SOAK_SECONDS ?? 960) * 1000;
 const roundMs = Number(process.env.SOAK_FAULT_SECONDS ?? 15) * 1000;
 const names = process.env.SOAK_FAULTS?.split(',') ?? Object.keys(faults);
-const rates = { puts: 300, gets: 50 };
+const rate = 500;
 /** A round ends with some hundred more writes, and its check. */
 const endingMs = 3000;
 const flags = [
@@ -85,10 +85,11 @@ class Soak {
         await sleep(Math.max(0, endsMs - endingMs - performance.now()));
       });
       problems.push(...result.problems.filter((problem) => !isExpected(problem)));
-      for (const [key, count] of Object.entries(result.counts)) this.#count(key, count);
+      const { longestGapMs, ...counts } = result.counts;
+      for (const [key, count] of Object.entries(counts)) this.#count(key, count);
       this.#count(name, 1);
       this.#forgetOldWrites();
-      outcome = `${what && `${what}, `}${result.counts.acknowledged} writes`;
+      outcome = `${what && `${what}, `}${counts.acknowledged} writes, at most ${longestGapMs} ms apart`;
     } catch (error) {
       this.#count('unfinished', 1);
       problems.push(`the round was not finished: ${error.message}`);
@@ -134,7 +135,7 @@ test(`a fault every ${roundMs / 1000} s for ${totalMs / 1000} s`, async (t) => {
   );
   const random = new Random(Number(process.env.SOAK_SEED ?? 1));
   const { cluster, disks } = await startOnDisks(t);
-  const workload = new Workload(t, cluster, { random, rates });
+  const workload = await Workload.open(t, cluster, { random, rate });
   const etcd = cluster.members[0].connect({ requestTimeoutMs: 20_000 });
   const soak = new Soak({ cluster, disks, workload, random, etcd, holdMs: roundMs / 4 });
   const memory = new MemoryWatch(t, cluster.members, Math.min(5000, roundMs / 4));

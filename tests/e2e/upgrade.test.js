@@ -9,8 +9,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { contentOf, folderPlace, restoreFlagsOf, untilSaved } from '../harness/backup-places.js';
 import { startCluster } from '../harness/cluster.js';
-import { prefix } from '../harness/history/load.js';
-import { Workload } from '../harness/history/workload.js';
+import { prefix, Workload } from '../harness/history/workload.js';
 import { serves } from '../harness/kill-points.js';
 import { Member } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
@@ -21,7 +20,7 @@ import { call, fillState, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const rounds = Number(process.env.UPGRADE_ROUNDS ?? 1);
-const rates = { puts: 400, gets: 100 };
+const rate = 700;
 /** A member misses this many writes while it is down. */
 const missedWrites = 200;
 
@@ -139,7 +138,7 @@ function testUpgrade(how, flags) {
   test(`a cluster upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
     const place = folderPlace(t);
     const cluster = await startReleased(t, place, flags);
-    const workload = new Workload(t, cluster, { rates, token: await logIn(cluster.urls[0]) });
+    const workload = await Workload.open(t, cluster, { rate, token: await logIn(cluster.urls[0]) });
     await prepare(t, cluster);
     const passes = ['quorate', ...Array.from({ length: rounds }, () => [releasedProgram, 'quorate']).flat()];
     for (const [pass, program] of passes.entries()) {

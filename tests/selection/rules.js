@@ -45,13 +45,13 @@ export const rules = [
   rule(
     'consensus',
     'src/raft/',
-    `raft simulator* peers members mixed failures robustness* matrix* soak stalled-disk preferred-leader catch-up
+    `raft simulator* peers members mixed robustness* matrix* soak stalled-disk preferred-leader catch-up
      recovery repair replacement replicas* departures upgrade etcd-e2e etcd-common`,
   ),
   rule(
     'the key-value store',
     'src/mvcc/',
-    `twin turns robustness* etcd-e2e etcd-common mixed crash failures utl formats upgrade memory scrub catch-up
+    `twin turns robustness* etcd-e2e etcd-common mixed crash soak utl formats upgrade memory scrub catch-up
      applications kubernetes client backup`,
   ),
   rule(
@@ -95,7 +95,7 @@ export const rules = [
   rule(
     'connections and TLS',
     'src/net/',
-    `grpc* gateway v2 proxy network tls certificates guards peers mixed failures matrix* failover catch-up discovery
+    `grpc* gateway v2 proxy network tls certificates guards peers mixed soak matrix* failover catch-up discovery
      limits memory neighbors overload vm-overloads ways-in twin client* ctl etcd-e2e etcd-common documents tracing`,
   ),
   rule(

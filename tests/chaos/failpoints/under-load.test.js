@@ -154,7 +154,7 @@ test('every failpoint, under load', async (t) => {
   deepEqual([...new Set(cases.map(({ name }) => name))].sort(), listed, 'each failpoint has a case');
 
   const random = new Random(1);
-  const workload = new Workload(t, cluster, { random, rates: { puts: 1000, gets: 300 }, compacts: false });
+  const workload = await Workload.open(t, cluster, { random, rate: 1800, compacts: false });
   // A compaction must not reach into the round that is being checked.
   const round = { compactable: 1 };
   const totals = { cases: 0, acknowledged: 0, reads: 0 };
@@ -162,7 +162,7 @@ test('every failpoint, under load', async (t) => {
     const { problems, counts } = await workload.round(fault);
     deepEqual(problems, []);
     ok(counts.acknowledged > 500 && counts.reads > 0, 'the history is too short to prove anything');
-    round.compactable = workload.history.acknowledgedRevision - 300;
+    round.compactable = workload.revision - 300;
     totals.acknowledged += counts.acknowledged;
     totals.reads += counts.reads;
   };

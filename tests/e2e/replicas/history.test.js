@@ -24,7 +24,7 @@ for (const [kind, programs] of Object.entries(clusters))
     const flags = ['--snapshot-count=100', '--snapshot-catchup-entries=50'];
     const { cluster, replicas } = await startWithReplicas(t, { programs, replicas: 2, faultyLinks: true, flags });
     const [near, far] = /** @type {[Member, Member]} */ (replicas);
-    const workload = new Workload(t, cluster, { rates: { puts: 300, gets: 300 } });
+    const workload = await Workload.open(t, cluster, { rate: 1000 });
 
     /** @param {Member[]} side */
     const partition = (...side) => {

@@ -34,20 +34,21 @@ type Target struct {
 	Name   string
 	Client *clientv3.Client
 
-	mu     sync.Mutex
-	away   bool
-	ctx    context.Context
-	cancel context.CancelFunc
+	mu           sync.Mutex
+	away         bool
+	avoidedUntil time.Time
+	ctx          context.Context
+	cancel       context.CancelFunc
 }
 
 // Dial connects a client. With `retries` it repeats reads, as in applications. Without, no error stays hidden.
-func Dial(name string, retries bool, endpoints []string) *Target {
+func Dial(name string, retries bool, endpoints []string, token string) *Target {
 	attempts := uint(1)
 	if retries {
 		attempts = 0
 	}
 	client, err := clientv3.New(clientv3.Config{
-		Endpoints: endpoints, MaxUnaryRetries: attempts, Logger: zap.NewNop(),
+		Endpoints: endpoints, Token: token, MaxUnaryRetries: attempts, Logger: zap.NewNop(),
 		// A restarted member must be found again quickly.
 		DialOptions: []grpc.DialOption{grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 1.2, Jitter: 0.2, MaxDelay: 200 * time.Millisecond},
@@ -74,16 +75,33 @@ func (t *Target) SetAway(away bool) {
 func (t *Target) isAway() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.away
+	return t.away || time.Now().Before(t.avoidedUntil)
+}
+
+func (t *Target) avoid() {
+	t.mu.Lock()
+	t.avoidedUntil = time.Now().Add(avoidFor)
+	t.mu.Unlock()
+}
+
+// Plan describes a load.
+type Plan struct {
+	// The workers together make about Rate calls per second.
+	Workers, Rate int
+	// Keep is the minimum number of revisions that a compaction leaves.
+	Keep int
+	// UnderFaults is for members that fail without notice. Calls have short timeouts, and avoid a member that has failed
+	// one. The load leaves out what would disturb such a test: leases, compactions, further watches, large values, and
+	// RangeStream, which etcd 3.6 lacks.
+	UnderFaults bool
 }
 
 // Load holds the workers, the watchers and their shared knowledge.
 type Load struct {
 	Report *report.Report
 	Seed   uint64
-	// Keep is the minimum number of revisions that a compaction leaves.
-	Keep int
-	// Base is the revision up to which the history was compacted before the load began.
+	Plan
+	// Base is the last revision before this round, which may be compacted.
 	Base int64
 
 	mu        sync.Mutex
@@ -98,19 +116,21 @@ type Load struct {
 	maybe   map[int64]bool
 	watches []*watcher
 
-	stop    context.CancelFunc
-	running context.Context
-	workers sync.WaitGroup
-	team    []*worker
-	pause   time.Duration
+	stop     context.CancelFunc
+	running  context.Context
+	workers  sync.WaitGroup
+	team     []*worker
+	pause    time.Duration
+	timeouts timeouts
+	// hired counts the workers of all rounds, whose ids make values unique.
+	hired int
 	// endSession is set while a session's lease is kept alive.
 	endSession func()
 }
 
 // New creates a load without starting it.
 func New(seed uint64) *Load {
-	running, stop := context.WithCancel(context.Background())
-	return &Load{Report: report.New(false), Seed: seed, leases: map[int64]*Lease{}, maybe: map[int64]bool{}, running: running, stop: stop}
+	return &Load{Report: report.New(false), Seed: seed, leases: map[int64]*Lease{}, maybe: map[int64]bool{}}
 }
 
 // Add gives the workers another member to use.
@@ -131,18 +151,24 @@ func (l *Load) Remove(t *Target) {
 	}
 }
 
-// Start starts `count` workers that together make about `rate` calls per second.
-func (l *Load) Start(count, rate, keep int) {
-	l.Keep = keep
-	l.pause = time.Duration(count) * time.Second / time.Duration(rate)
-	for i := range count {
+// Start starts the workers. It may be called again after Stop.
+func (l *Load) Start(plan Plan) {
+	l.Plan, l.team = plan, nil
+	l.running, l.stop = context.WithCancel(context.Background())
+	l.pause = time.Duration(plan.Workers) * time.Second / time.Duration(plan.Rate)
+	l.timeouts.answeredAt = time.Now()
+	for range plan.Workers {
 		l.workers.Add(1)
-		w := &worker{load: l, id: i, random: rand.New(rand.NewPCG(l.Seed, uint64(i)))}
+		w := &worker{load: l, id: l.hired, random: rand.New(rand.NewPCG(l.Seed, uint64(l.hired)))}
+		l.hired++
 		l.team = append(l.team, w)
 		go func() {
 			defer l.workers.Done()
 			w.run()
 		}()
+	}
+	if plan.UnderFaults {
+		return
 	}
 	l.workers.Add(2)
 	go func() {
@@ -223,6 +249,10 @@ type worker struct {
 }
 
 func (w *worker) run() {
+	if w.load.UnderFaults {
+		// A fault should meet calls in flight, so the workers do not start together.
+		w.load.sleep(rand.N(w.load.pause))
+	}
 	next := time.Now()
 	for w.load.running.Err() == nil {
 		if t := w.load.pick(w.random); t != nil {
@@ -232,7 +262,7 @@ func (w *worker) run() {
 		}
 		next = next.Add(w.load.pause)
 		if wait := time.Until(next); wait > 0 {
-			time.Sleep(wait)
+			w.load.sleep(wait)
 		} else {
 			next = time.Now()
 		}
@@ -240,7 +270,11 @@ func (w *worker) run() {
 }
 
 func (w *worker) step(t *Target) {
-	switch n := w.random.IntN(100); {
+	kinds := 100
+	if w.load.UnderFaults {
+		kinds = 86
+	}
+	switch n := w.random.IntN(kinds); {
 	case n < 40:
 		w.keys(t, w.put())
 	case n < 55:
@@ -264,7 +298,11 @@ func (w *worker) step(t *Target) {
 func (w *worker) keys(t *Target, request proto.Message) {
 	kv := pb.NewKVClient(t.Client.ActiveConnection())
 	c := w.load.begin(t, request)
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	timeout := callTimeout
+	if w.load.UnderFaults {
+		timeout = w.load.timeouts.next()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
 	switch r := request.(type) {
 	case *pb.PutRequest:
@@ -303,7 +341,7 @@ func (w *worker) readStream(t *Target) {
 }
 
 func (l *Load) begin(t *Target, request proto.Message) *Call {
-	return &Call{Member: t.Name, From: time.Now(), Request: request}
+	return &Call{Target: t, From: time.Now(), Request: request}
 }
 
 func (w *worker) done(c *Call, answer interface {
@@ -315,12 +353,15 @@ func (w *worker) done(c *Call, answer interface {
 	l.Report.Count("requests", 1)
 	if err == nil {
 		c.Answer = answer
+		l.timeouts.answered(c.Till.Sub(c.From))
 		l.tell(answer.GetHeader().GetRevision())
 	} else {
 		c.Err = err
-		l.failed(Failure{
-			Member: c.Member, What: fmt.Sprintf("%T", c.Request), From: c.From, Till: c.Till, Err: err, Excuse: w.excuse(c, err),
-		})
+		excuse := w.excuse(c, err)
+		l.failed(Failure{Member: c.Target.Name, What: fmt.Sprintf("%T", c.Request), From: c.From, Till: c.Till, Err: err, Excuse: excuse})
+		if l.UnderFaults && excuse == "" {
+			c.Target.avoid()
+		}
 	}
 	l.mu.Lock()
 	l.calls = append(l.calls, c)

@@ -19,10 +19,11 @@ var (
 
 // arguments holds those of all commands.
 type arguments struct {
-	Target, File        string
+	Plan
+	Target, File, Token string
 	Endpoints           []string
 	Retries, Away       bool
-	Workers, Rate, Keep int
+	Revision            int64
 }
 
 func main() {
@@ -38,7 +39,7 @@ func main() {
 		var result any
 		switch r.PathValue("command") {
 		case "connect":
-			targets.Store(a.Target, Dial(a.Target, a.Retries, a.Endpoints))
+			targets.Store(a.Target, Dial(a.Target, a.Retries, a.Endpoints, a.Token))
 		case "endpoints":
 			t.Client.SetEndpoints(a.Endpoints...)
 		case "use":
@@ -51,7 +52,7 @@ func main() {
 			l.Remove(t)
 			t.Close()
 		case "start":
-			l.Start(a.Workers, a.Rate, a.Keep)
+			l.Start(a.Plan)
 		case "progress":
 			result = map[string]int64{"known": l.Known(), "compacted": l.Compacted()}
 		case "drain":
@@ -63,6 +64,10 @@ func main() {
 			result = l.LastingLeases()
 		case "finish":
 			l.Write(a.File, l.EndWatches(l.Finish(t)))
+		case "read":
+			result = l.ReadAll(t, a.Revision)
+		case "endRound":
+			l.EndRound(a.File, t, a.Revision)
 		default:
 			http.NotFound(w, r)
 			return

@@ -21,7 +21,7 @@ import (
 
 // Call is a request that may read or write keys, and its result.
 type Call struct {
-	Member          string
+	Target          *Target
 	From, Till      time.Time
 	Request, Answer proto.Message
 	Err             error
@@ -95,7 +95,7 @@ func (l *Load) Write(path string, watches []*Watch) {
 	for _, w := range watches {
 		line("watch", w.fields())
 	}
-	problems, counts := l.Report.Results()
+	problems, counts := l.Report.Take()
 	line("report", object{"problems": append([]string{}, problems...), "counts": counts})
 	must(buffer.Flush())
 	must(file.Close())
@@ -105,7 +105,7 @@ func (c *Call) fields() object {
 	// A PutRequest becomes the requestPut of a RequestOp.
 	name := string(c.Request.ProtoReflect().Descriptor().Name())
 	request := object{"request" + name[:len(name)-len("Request")]: plain(c.Request.ProtoReflect())}
-	fields := object{"via": c.Member, "request": request, "beganMs": ms(c.From), "endedMs": ms(c.Till)}
+	fields := object{"via": c.Target.Name, "request": request, "beganMs": ms(c.From), "endedMs": ms(c.Till)}
 	if c.Err != nil {
 		fields["reason"], fields["isRefused"] = c.Err.Error(), refused(c.Err)
 		return fields
@@ -180,7 +180,8 @@ func refused(err error) bool {
 	case codes.InvalidArgument, codes.NotFound, codes.FailedPrecondition, codes.OutOfRange:
 		return true
 	}
-	return false
+	text := status.Convert(err).Message()
+	return text == "etcdserver: no leader" || text == "etcdserver: too many requests"
 }
 
 // statusOf recognizes both forms of a deadline: clientv3 returns the context's own error, gRPC's stubs return a status.

@@ -24,10 +24,11 @@ func prefix(n int) (from, end []byte) {
 func (w *worker) value() []byte {
 	w.count++
 	size := w.random.IntN(200)
-	switch w.random.IntN(200) {
-	case 0:
+	switch n := w.random.IntN(200); {
+	case w.load.UnderFaults:
+	case n == 0:
 		size = 200_000 + w.random.IntN(200_000)
-	case 1, 2, 3:
+	case n <= 3:
 		size = 20_000
 	}
 	return fmt.Appendf(nil, "w%d-%d|%s", w.id, w.count, strings.Repeat("v", size))

@@ -13,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 )
 
@@ -28,9 +29,9 @@ type watcher struct {
 	next  int64
 }
 
-// WatchAll watches the whole key space from the first revision.
-func (l *Load) WatchAll(t *Target) {
-	l.begun(&watcher{load: l, target: t, watch: Watch{
+// WatchAll watches the whole key space from the first revision of the round.
+func (l *Load) WatchAll(t *Target) *watcher {
+	return l.begun(&watcher{load: l, target: t, watch: Watch{
 		Member: t.Name, Name: "watch of all", Key: []byte{0}, End: []byte{0}, PrevKv: true, Whole: true, From: l.Base + 1,
 	}})
 }
@@ -62,7 +63,7 @@ func (l *Load) watchNowAndThen(random *rand.Rand) {
 	}
 }
 
-func (l *Load) begun(w *watcher) {
+func (l *Load) begun(w *watcher) *watcher {
 	ctx, cancel := context.WithCancel(w.target.ctx)
 	w.cancel, w.over, w.next = cancel, make(chan struct{}), w.watch.From
 	l.mu.Lock()
@@ -72,6 +73,7 @@ func (l *Load) begun(w *watcher) {
 		defer close(w.over)
 		w.run(ctx)
 	}()
+	return w
 }
 
 func (w *watcher) run(ctx context.Context) {
@@ -106,6 +108,12 @@ func (w *watcher) took(ctx context.Context, answer clientv3.WatchResponse) {
 	}
 	err := answer.Err()
 	if err == nil || ctx.Err() != nil {
+		return
+	}
+	// A member that replaces itself is a learner for a moment.
+	if w.load.UnderFaults && status.Convert(err).Message() == "etcdserver: rpc not supported for learner" {
+		w.next = max(w.watch.From, w.seenUpTo()+1)
+		time.Sleep(20 * time.Millisecond)
 		return
 	}
 	if errors.Is(err, rpctypes.ErrCompacted) && answer.CompactRevision > w.next && answer.CompactRevision <= w.load.Compacted() {

@@ -5,14 +5,14 @@ import { request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
-import { Checker, mergeEvents } from './checker.js';
-import { History } from './history.js';
-import { Model } from './model.js';
 import { freePort } from '../member.js';
 import { startProcess } from '../processes.js';
 import { commandOf } from '../programs.js';
 import { tempDir } from '../scope.js';
 import { waitFor } from '../wait.js';
+import { Checker, mergeEvents } from './checker.js';
+import { History } from './history.js';
+import { Model } from './model.js';
 
 /** @import { Watch } from './checker.js' */
 /** @import { Scope } from '../scope.js' */
@@ -54,7 +54,7 @@ export class GoLoad {
   /**
    * Runs one of the commands in `main.go`. A target is a client of the load, and has a name.
    *
-   * @param {'connect' | 'endpoints' | 'use' | 'watch' | 'away' | 'close' | 'start' | 'progress' | 'drain' | 'session' | 'stop' | 'finish'} name
+   * @param {'connect' | 'endpoints' | 'use' | 'watch' | 'away' | 'close' | 'start' | 'progress' | 'drain' | 'session' | 'stop' | 'finish' | 'read' | 'endRound'} name
    * @param {object} [args]
    * @returns {Promise<any>}
    */
@@ -90,7 +90,8 @@ export class GoLoad {
    */
   async check(earlierKeys = []) {
     const { compacted } = await this.progress();
-    const { history, watches, failures, counts } = await this.#read();
+    const history = new History();
+    const { watches, failures, counts } = await this.#read(history);
     const model = new Model();
     model.advance(earlierKeys.map((key) => ({ kv: { key, modRevision: this.#base } })));
     model.revision = Math.max(1, this.#base);
@@ -110,8 +111,21 @@ export class GoLoad {
     return { problems: checker.problems, failures, counts };
   }
 
-  async #read() {
-    const history = new History();
+  /**
+   * After `stop`, adds the calls since the last round to `history`, and returns the watches up to `revision`. The load can
+   * then start again.
+   *
+   * @param {string} target It is asked for the round's events once more.
+   * @param {number} revision
+   * @param {History} history
+   */
+  async endRound(target, revision, history) {
+    await this.command('endRound', { target, revision, file: this.#file });
+    return this.#read(history);
+  }
+
+  /** @param {History} history */
+  async #read(history) {
     /** @type {(Watch & { isWhole: boolean })[]} */
     const watches = [];
     /** @type {Failure[]} */
@@ -132,6 +146,6 @@ export class GoLoad {
       for (const problem of report?.problems ?? []) history.problems.add(problem);
       Object.assign(counts, report?.counts);
     }
-    return { history, watches, failures, counts };
+    return { watches, failures, counts };
   }
 }

@@ -30,7 +30,7 @@ export class History {
   acknowledgedRevision = 0;
   #lastId = 0;
   #lastMs = 0;
-  /** @type {Call[]} Sorted by the time of acknowledgement. */
+  /** @type {Call[]} */
   #acknowledged = [];
   #firstIdOfRound = 1;
 
@@ -74,16 +74,6 @@ export class History {
    */
   saw(revision, atMs = this.#now()) {
     this.seenMs.set(revision, Math.min(atMs, this.seenMs.get(revision) ?? atMs));
-  }
-
-  /**
-   * Returns the first acknowledged write that started after the given time.
-   *
-   * @param {number} sinceMs
-   */
-  firstAcknowledged(sinceMs) {
-    const since = this.#acknowledged.slice(this.#acknowledged.findLastIndex(({ endedMs }) => endedMs < sinceMs) + 1);
-    return since.find(({ beganMs }) => beganMs >= sinceMs);
   }
 
   /** The longest time between two acknowledged writes. */

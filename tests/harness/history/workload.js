@@ -1,36 +1,55 @@
 // @ts-check
 /**
- * Clients that put, get and watch through all members of a cluster while a test disturbs it.
+ * Runs the load of `go-load.js` in rounds, through all members of any cluster, while a test disturbs it.
  *
- * A round starts the clients, causes a fault, waits until all members have caught up, and stops the clients. It then
- * checks that no acknowledged write is lost, that no linearizable read is stale, that each watcher has received every
- * event once and in order, and that all members are in the same state. The cluster must be empty at first, without TLS.
+ * A round starts the load, causes a fault, waits until all members have caught up, and stops the load. It then checks that
+ * no acknowledged write is lost, that no linearizable read is stale, that each watcher has received every event once and
+ * in order, and that all members are in the same state. The cluster must be empty at first, without TLS.
  */
 import { utf8 } from '../../../dist/base/bytes.js';
 import { Random } from '../../../dist/base/random.js';
-import { Dialer } from '../../../dist/client/connection.js';
 import { KV, Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
-import { defer } from '../scope.js';
+import { grpcCode } from '../../../dist/wire/grpc/service.js';
 import { waitFor } from '../wait.js';
-import { Checker } from './checker.js';
-import { Endpoint } from './endpoint.js';
+import { Checker, mergeEvents } from './checker.js';
+import { GoLoad } from './go-load.js';
 import { History } from './history.js';
-import { Load, prefix } from './load.js';
-import { plain } from './messages.js';
 import { Model } from './model.js';
-import { Watcher } from './watcher.js';
 
-/** @import { RangeResponse } from '../../../dist/gen/etcdserverpb/rpc_pb.js' */
 /** @import { Cluster } from '../cluster.js' */
+/** @import { Member } from '../member.js' */
 /** @import { Scope } from '../scope.js' */
 
-/** @typedef {{ acknowledged: number, refused: number, unknown: number, reads: number }} Counts */
+/** @typedef {{ acknowledged: number, refused: number, unknown: number, reads: number, longestGapMs: number }} Counts */
 
-const connectionsEach = 4;
-const callTimeoutMs = 60_000;
+/**
+ * @typedef {object} Options
+ * @property {Random} [random]
+ * @property {number} [rate] Calls per second. A little more than half of them make a revision.
+ * @property {boolean} [compacts] By default, each round ends with a compaction.
+ * @property {string} [token] A cluster with users needs a token of root that survives restarts.
+ */
+
+/** All keys of the load begin with this. */
+export const prefix = 'p';
+
+const workers = 300;
 const pollTimeoutMs = 2000;
-/** Before and after the fault, the clients make up to twice this many writes. */
+/** Before and after the fault, the load makes up to twice this many revisions. */
 const calmWritesMin = 400;
+/**
+ * Codes that a cluster with failed members may return. Any other code is a problem in itself.
+ *
+ * @type {Set<number>}
+ */
+const expectedCodes = new Set([
+  grpcCode.unavailable,
+  grpcCode.deadlineExceeded,
+  grpcCode.canceled,
+  grpcCode.resourceExhausted,
+]);
+/** Its code is `unknown`, as in etcd. */
+const tooManyRequests = 'etcdserver: too many requests';
 
 export class Workload {
   history = new History();
@@ -39,36 +58,41 @@ export class Workload {
   /** @type {string[]} */
   #crashes = [];
   #cluster;
-  #random;
-  #endpoints;
   #load;
-  #watchers;
-  #compacts;
+  #options;
 
   /**
    * @param {Scope} scope
    * @param {Cluster} cluster
-   * @param {{ random?: Random, rates?: { puts: number, gets: number }, compacts?: boolean, token?: string }} [options]
-   *   Rates are per second. Each round ends with a compaction, unless `compacts` is false. A cluster with users needs a
-   *   `token` of root that survives restarts.
+   * @param {Options} [options]
    */
-  constructor(scope, cluster, options = {}) {
-    const { random = new Random(1), rates = { puts: 2000, gets: 500 }, compacts = true, token } = options;
-    const dialer = new Dialer();
-    const endpoints = cluster.members.map(({ port }, i) => new Endpoint(dialer, i, port, connectionsEach, token));
-    const { revision } = this.#model;
+  static async open(scope, cluster, { random = new Random(1), rate = 3000, compacts = true, token = '' } = {}) {
+    const load = await GoLoad.open(scope, random.below(2 ** 30));
+    for (const { name: target, endpoint } of cluster.members) {
+      await load.command('connect', { target, endpoints: [endpoint], token });
+      for (const name of /** @type {const} */ (['use', 'watch'])) await load.command(name, { target });
+    }
+    // This watcher moves to another member when its own fails.
+    const endpoints = cluster.members.map(({ endpoint }) => endpoint);
+    await load.command('connect', { target: 'any member', endpoints, token });
+    await load.command('watch', { target: 'any member' });
+    return new Workload(cluster, load, { random, rate, compacts, token });
+  }
+
+  /**
+   * @param {Cluster} cluster
+   * @param {GoLoad} load
+   * @param {Required<Options>} options
+   */
+  constructor(cluster, load, options) {
     this.#cluster = cluster;
-    this.#compacts = compacts;
-    this.#random = random;
-    this.#endpoints = endpoints;
-    this.#load = new Load({ endpoints, history: this.history, random, rates });
-    this.#watchers = [
-      ...endpoints.map((endpoint) => new Watcher(`the watcher of member ${endpoint.index}`, () => endpoint, revision)),
-      new Watcher('the roaming watcher', () => random.pick(endpoints), revision),
-    ];
-    defer(scope, () => {
-      for (const client of [...this.#watchers, ...endpoints, dialer]) client.close();
-    });
+    this.#load = load;
+    this.#options = options;
+  }
+
+  /** The last revision of the previous round. */
+  get revision() {
+    return this.#model.revision;
   }
 
   /**
@@ -78,52 +102,62 @@ export class Workload {
    * @returns {Promise<{ problems: string[], counts: Counts }>}
    */
   async round(fault) {
-    this.#load.start();
+    const { random, rate, compacts } = this.#options;
+    await this.#load.command('start', { workers, rate, underFaults: true });
     try {
-      await this.writes(calmWritesMin + this.#random.below(calmWritesMin));
+      await this.writes(calmWritesMin + random.below(calmWritesMin));
       await fault();
-      await this.caughtUp();
-      await this.writes(calmWritesMin + this.#random.below(calmWritesMin));
+      await this.#caughtUp((await this.#load.progress()).known);
+      await this.writes(calmWritesMin + random.below(calmWritesMin));
     } finally {
-      await this.#load.stop();
+      await this.#load.command('stop');
     }
-    await this.#restartCrashed();
-    const checker = await this.#check();
-    const result = { problems: [...checker.problems, ...this.#crashes.splice(0)], counts: this.history.counts() };
-    this.history.nextRound(checker.applied);
-    for (const watcher of this.#watchers) watcher.nextRound(checker.final);
-    if (this.#compacts) await this.#compact(checker.final);
-    return result;
+    const final = await this.#waitFor('a linearizable read', () => this.#readAll(this.#anyMember()));
+    await this.#caughtUp(final);
+    for (const member of this.#cluster.members)
+      await this.#waitFor(`the keys of ${member}`, () => this.#readAll(member, final));
+    // The checker blocks this process for so long that a call which follows it could time out at once.
+    const hashProblems = await this.#hashProblems(final);
+    const { problems, counts } = await this.#checkHistory(final);
+    problems.push(...hashProblems, ...this.#crashes.splice(0));
+    if (compacts) await this.#compact(final);
+    return { problems, counts };
   }
 
   /**
-   * Waits until the acknowledged revision has grown by `count`.
+   * Waits until the revision has grown by `count`.
    *
    * @param {number} count
    */
   async writes(count) {
-    const revision = this.history.acknowledgedRevision + count;
-    await this.#waitFor(`${count} more writes`, () => this.history.acknowledgedRevision >= revision);
+    const known = async () => (await this.#load.progress()).known;
+    const revision = (await known()) + count;
+    await this.#waitFor(`${count} more writes`, async () => (await known()) >= revision);
+  }
+
+  /** @param {number} revision */
+  async #caughtUp(revision) {
+    const options = { timeoutMs: pollTimeoutMs, token: this.#options.token };
+    for (const member of this.#cluster.members) {
+      await this.#waitFor(`${member} to reach revision ${revision}`, async () => {
+        const reading = member.call(KV.method.range, { key: utf8(prefix), serializable: true }, options);
+        return ((await reading.catch(() => undefined))?.header?.revision ?? 0) >= revision;
+      });
+    }
+  }
+
+  #anyMember() {
+    return this.#options.random.pick(this.#cluster.members);
   }
 
   /**
-   * Waits for the acknowledgement of a write that started after `sinceMs`, and returns how long after that it came.
+   * Adds a read of all keys to the history: a linearizable one, or one of the member's own state at `revision`.
    *
-   * @param {number} sinceMs A value of `performance.now()`.
-   * @returns {Promise<number>}
+   * @param {Member} member
+   * @returns {Promise<number | false>} The revision in the response, if there is one.
    */
-  async writeGap(sinceMs) {
-    const write = await this.#waitFor('a write', () => this.history.firstAcknowledged(sinceMs));
-    return write.endedMs - sinceMs;
-  }
-
-  /** Waits until every member has applied `revision`, by default all writes acknowledged so far. */
-  async caughtUp(revision = this.history.acknowledgedRevision) {
-    for (const endpoint of this.#endpoints) {
-      await this.#waitFor(`member ${endpoint.index} to reach revision ${revision}`, async () => {
-        return ((await revisionOf(endpoint, { serializable: true })) ?? 0) >= revision;
-      });
-    }
+  async #readAll({ name }, revision = 0) {
+    return (await this.#load.command('read', { target: name, revision })) || false;
   }
 
   /**
@@ -152,88 +186,43 @@ export class Workload {
     }
   }
 
-  /** Takes a new watch of the whole round as the truth, and compares everything else with it. */
-  async #check() {
-    const final = await this.#finalRevision();
-    const witness = new Watcher('the witness', () => this.#random.pick(this.#endpoints), this.#model.revision);
-    await Promise.all([witness, ...this.#watchers].map((watcher) => reach(watcher, final)));
-    witness.close();
-    const events = witness.events.filter(({ kv }) => kv.modRevision <= final);
-    const checker = new Checker(this.history, events, { model: this.#model });
-    checker.problems.push(...witness.problems);
-    for (const watcher of this.#watchers) {
-      checker.watch(watcher);
-      checker.problems.push(...watcher.problems);
+  /** @param {number} final */
+  async #checkHistory(final) {
+    const { history } = this;
+    const { watches, failures } = await this.#load.endRound(this.#anyMember().name, final, history);
+    // A member that has just restarted may serve a serializable read from a round that the model has left behind.
+    history.reads = history.reads.filter(
+      ({ request, response }) =>
+        !request.requestRange?.serializable || (response?.header.revision ?? 0) >= this.#model.revision,
+    );
+    for (const { code, text, excuse } of failures) {
+      const isExpected = Boolean(excuse) || expectedCodes.has(code) || text === tooManyRequests;
+      if (!isExpected) history.problems.add(`refused with code ${code}: ${text}`);
     }
-    await this.caughtUp(final);
-    const hashes = [];
-    for (const endpoint of this.#endpoints) {
-      checker.state(`member ${endpoint.index}`, await stateOf(endpoint, final));
-      const { hash, compactRevision } = await endpoint.call(
-        Maintenance.method.hashKV,
-        { revision: BigInt(final) },
-        callTimeoutMs,
-      );
-      hashes.push(`${hash} (compacted at ${compactRevision})`);
-    }
-    if (new Set(hashes).size > 1) checker.problems.push(`at ${final} the members' hashes are ${hashes.join(', ')}`);
-    return checker;
+    const checker = new Checker(history, mergeEvents(watches), { model: this.#model, final });
+    for (const watch of watches) checker.watch(watch);
+    const counts = { ...history.counts(), longestGapMs: Math.round(history.longestGapMs) };
+    history.nextRound(checker.applied);
+    return { problems: checker.problems, counts };
   }
 
-  /** Determined by a linearizable read, so no acknowledged write has a higher revision. */
-  async #finalRevision() {
-    const read = this.history.begin({ requestRange: { key: 'final' } }, 'any member');
-    const revision = await this.#waitFor('a linearizable read', () =>
-      revisionOf(this.#random.pick(this.#endpoints), { serializable: false }),
-    );
-    this.history.answered(read, { header: { revision } });
-    return revision;
+  /** @param {number} revision */
+  async #hashProblems(revision) {
+    const hashes = [];
+    for (const member of this.#cluster.members) {
+      const request = { revision: BigInt(revision) };
+      const { hash, compactRevision } = await member.call(Maintenance.method.hashKV, request, this.#options);
+      hashes.push(`${hash} (compacted at ${compactRevision})`);
+    }
+    return new Set(hashes).size > 1 ? [`at ${revision} the members' hashes are ${hashes.join(', ')}`] : [];
   }
 
   /** @param {number} revision */
   async #compact(revision) {
     await this.#waitFor('a compaction', () =>
-      this.#random
-        .pick(this.#endpoints)
-        .call(KV.method.compact, { revision: BigInt(revision) }, callTimeoutMs)
+      this.#anyMember()
+        .call(KV.method.compact, { revision: BigInt(revision) }, this.#options)
         .catch((/** @type {Error} */ { message }) => message.includes('compacted')),
     );
   }
-}
-
-/**
- * @param {Endpoint} endpoint
- * @param {{ serializable: boolean }} options
- * @returns {Promise<number | undefined>} `undefined` if the member does not answer.
- */
-function revisionOf(endpoint, { serializable }) {
-  return endpoint.call(KV.method.range, { key: utf8('final'), serializable }, pollTimeoutMs).then(
-    (/** @type {RangeResponse} */ { header }) => Number(header?.revision),
-    () => undefined,
-  );
-}
-
-/**
- * A watcher that falls short is one more problem of the round, so that the other checks still say what is lost.
- *
- * @param {Watcher} watcher
- * @param {number} revision
- */
-async function reach(watcher, revision) {
-  await waitFor(
-    `${watcher.name} to reach revision ${revision}`,
-    () => watcher.revision >= revision,
-    callTimeoutMs,
-  ).catch((/** @type {Error} */ { message }) => watcher.problems.push(`${message}; it is at ${watcher.revision}`));
-}
-
-/**
- * @param {Endpoint} endpoint
- * @param {number} revision
- */
-async function stateOf(endpoint, revision) {
-  const range = { key: utf8(prefix), rangeEnd: utf8(`${prefix.slice(0, -1)}0`), serializable: true };
-  /** @type {RangeResponse} */
-  const { kvs } = await endpoint.call(KV.method.range, { ...range, revision: BigInt(revision) }, callTimeoutMs);
-  return plain(kvs);
 }

@@ -8,11 +8,11 @@
 import { Random } from '../../../dist/base/random.js';
 import { Maintenance } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { Cluster } from '../cluster.js';
+import { GoLoad } from '../history/go-load.js';
 import { Member } from '../member.js';
 import { defer, tempDir } from '../scope.js';
 import { waitFor } from '../wait.js';
 import { awaitLeaseEnds, compareMembers } from './agreement.js';
-import { GoLoad } from '../history/go-load.js';
 import { monitorLeaders } from './leader-monitor.js';
 import { Node } from './node.js';
 import { snapshotFlags } from './snapshots.js';

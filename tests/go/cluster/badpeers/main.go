@@ -42,7 +42,7 @@ func main() {
 	if err := play(r); err != nil {
 		r.s.Wrong("%v", err)
 	}
-	problems, counts := r.s.Results()
+	problems, counts := r.s.Take()
 	fmt.Printf("  %s: %v\n", *part, counts)
 	if len(problems) > 0 {
 		os.Exit(1)

@@ -3,8 +3,6 @@ package report
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -48,9 +46,11 @@ func (r *Report) Wrong(format string, args ...any) {
 	}
 }
 
-// Results returns the problems and the counts so far.
-func (r *Report) Results() ([]string, map[string]int) {
+// Take returns the problems and the counts since the last call.
+func (r *Report) Take() ([]string, map[string]int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return slices.Clone(r.problems), maps.Clone(r.counts)
+	problems, counts := r.problems, r.counts
+	r.problems, r.counts = nil, map[string]int{}
+	return problems, counts
 }

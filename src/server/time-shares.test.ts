@@ -38,15 +38,14 @@ function stage() {
 const near = (actual: number, expected: number) =>
   ok(Math.abs(actual / expected - 1) < 0.1, `found ${actual}, wanted about ${expected}`);
 
-test('queued classes get the thread in proportion to their weights, and the sockets wait briefly', () => {
+test('queued classes get the thread in proportion to their weights, and the sockets wait for 50 ms and a slice', () => {
   forSeeds(50, (random) => {
     const { clock, totalMs, add, turn } = stage();
     const draw = () => random.pick([0.05, 0.5, 2, 10]);
     const works = [add('apply', draw()), add('watch', draw(), 8), add('long', draw())];
     const [inlineMs, outputMs] = [random.pick([0, 0.1, 3, 40, 400]), random.pick([0, 1])];
     const sliceMsMax = outputMs + Math.max(...works.map(({ sliceMs }) => sliceMs));
-    const runMsMax = Math.min(Math.max(5, inlineMs), 50);
-    while (clock.nowMs - totalMs.inline < 10_000) ok(turn(inlineMs, outputMs) <= runMsMax + sliceMsMax);
+    while (clock.nowMs - totalMs.inline < 10_000) ok(turn(inlineMs, outputMs) <= 50 + sliceMsMax);
     ok(works.every(({ slices }) => slices > 0));
     near(totalMs.apply, totalMs.long);
     near(totalMs.watch, 8 * totalMs.long);
@@ -63,6 +62,13 @@ test('a queued class gets as much time as inline work, and all that is left', ()
   const { add, turn } = stage();
   add('long', 2);
   deepEqual([turn(0.01), turn(0.01), turn(0.01)].map(Math.round), [2, 2, 2]);
+});
+
+test('a weight also counts against inline work', () => {
+  const { totalMs, add, turn } = stage();
+  add('background', 1, 8);
+  for (let turns = 0; turns < 200; turns++) turn(5);
+  near(totalMs.background, 8 * totalMs.inline);
 });
 
 test('a class saves up nothing while it is idle', () => {

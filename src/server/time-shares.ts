@@ -12,11 +12,6 @@ import type { ThreadTime, WorkClass } from '../base/tasks/thread-time.js';
  * process pause has no lasting effect.
  */
 const lagMsMax = 50;
-/**
- * Queued work returns to the sockets after this long, because a put needs several turns, and waits for a run in each.
- * After a longer turn, the run may be as long as that turn, so that a flood of requests leaves half of the thread.
- */
-const runMs = 5;
 /** Each slice is charged at least this, so that the classes rotate even if the clock stands still. */
 const sliceMsMin = 0.02;
 
@@ -43,13 +38,12 @@ export class TimeShares {
   #inlineMs = 0;
   /** Inline work has been charged up to this time. */
   #chargedUntilMs: number;
-  #ranUntilMs: number;
   #isRunning = false;
 
   constructor(thread: ThreadTime, isPaused: () => boolean) {
     this.#thread = thread;
     this.#isPaused = isPaused;
-    this.#chargedUntilMs = this.#ranUntilMs = thread.busyMs();
+    this.#chargedUntilMs = thread.busyMs();
   }
 
   add(queue: WorkQueue): void {
@@ -76,8 +70,7 @@ export class TimeShares {
     if (next === undefined) return false;
     // Inline work accumulates no credit while the thread is underused.
     this.#inlineMs = Math.max(this.#inlineMs, next.usedMs);
-    const turnMs = this.#chargedUntilMs - this.#ranUntilMs;
-    const deadlineMs = this.#chargedUntilMs + Math.min(Math.max(runMs, turnMs), lagMsMax);
+    const deadlineMs = this.#chargedUntilMs + lagMsMax;
     this.#isRunning = true;
     try {
       do {
@@ -86,7 +79,6 @@ export class TimeShares {
       } while (next !== undefined && next.usedMs < this.#inlineMs && this.#chargedUntilMs < deadlineMs);
     } finally {
       this.#isRunning = false;
-      this.#ranUntilMs = this.#chargedUntilMs;
       this.#thread.enter('inline');
     }
     if (next === undefined) return false;

@@ -6,7 +6,7 @@ import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { Decompressor } from '../../formats/lz.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
-import { Block } from './block.js';
+import { Block, blockBytesMax, packedBlock } from './block.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const [cacheBytes, valueBytes] = [4 << 20, 256];
@@ -67,3 +67,26 @@ for (const kind of ['plain', 'compressed']) {
     await values.close();
   });
 }
+
+test('blocks stay large if smaller ones would lose the repeats between rows', async () => {
+  // Ten tasks at a time each report their progress twenty times.
+  const progressAt = (main: number) => {
+    const task = new Random(10 * Math.floor(main / 200) + (main % 10));
+    return utf8(`${Buffer.from(task.bytes(96)).toString('base64')} step ${main % 200}`);
+  };
+  const diskBytesWith = async (wholeBytesMin: number) => {
+    const usual = packedBlock.wholeBytesMin;
+    packedBlock.wholeBytesMin = wholeBytesMin;
+    const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
+    for (let main = 1; main <= 30_000; main++) values.append(main, 0, false, progressAt(main));
+    await committed(values);
+    values.drop(1, 0, false);
+    await defragmented(values);
+    const { diskBytes } = values;
+    await values.close();
+    packedBlock.wholeBytesMin = usual;
+    return diskBytes;
+  };
+  const growth = (await diskBytesWith(packedBlock.wholeBytesMin)) / (await diskBytesWith(blockBytesMax));
+  ok(growth <= 1.15, `${growth} times the disk space`);
+});

@@ -342,9 +342,6 @@ export class Block {
 }
 
 /** The size at which a block that is compressed as a whole takes about `packedBlock.storedBytes` on disk. */
-const wholeBlockBytes = (packedRatio: number): number =>
-  Math.min(blockBytesMax, Math.max(packedBlock.wholeBytesMin, Math.ceil(packedBlock.storedBytes / packedRatio)));
-
 /** Writes blocks one after the other into slabs of memory, which are written to the file unchanged. */
 export class BlockWriter {
   slab: Bytes;
@@ -368,10 +365,10 @@ export class BlockWriter {
   readonly #fewRowsBytesMax: number;
   #freeSlabs: ArrayBufferLike[] = [];
 
-  /** For blocks that will be compressed, `packedRatio` is the expected share of their size that remains. */
-  constructor(slabBytes: number, { scaled }: Pick<Io, 'scaled'> = { scaled: (bytes) => bytes }, packedRatio?: number) {
-    this.#bytesMax = scaled(packedRatio === undefined ? blockBytesMax : wholeBlockBytes(packedRatio));
-    this.#fewRowsBytesMax = scaled(packedRatio === undefined ? blockBytesMax : packedBlock.bytesMax);
+  /** For blocks that will be compressed, `wholeBytes` limits those that have many rows. */
+  constructor(slabBytes: number, { scaled }: Pick<Io, 'scaled'> = { scaled: (bytes) => bytes }, wholeBytes?: number) {
+    this.#bytesMax = scaled(wholeBytes ?? blockBytesMax);
+    this.#fewRowsBytesMax = scaled(wholeBytes === undefined ? blockBytesMax : packedBlock.bytesMax);
     this.#slabBytes = slabBytes;
     this.slab = new Uint8Array(slabBytes);
     this.view = new DataView(this.slab.buffer);

@@ -17,6 +17,7 @@ import {
   encodeDictionary,
   packBlock,
   packBlockInSlices,
+  packedBlock,
 } from './block.js';
 import { BlockIndex, hasBit } from './block-index.js';
 
@@ -25,6 +26,9 @@ const sampleBytesMax = 16 << 10;
 /** Data is left uncompressed if it is smaller than this, or if compression does not shrink it below this ratio. */
 const compressedBytesMin = 64 << 10;
 const ratioMax = 0.75;
+/** Smaller blocks are faster to read, and may take this much more disk, with their headers and index entries. */
+const smallBlocksGrowthMax = 1.15;
+const blockOverheadBytes = 24;
 const readBytes = 128 << 10;
 
 export interface RecodeSource {
@@ -91,8 +95,8 @@ export function* recodeInSlices(io: Io, task: RecodeTask): Generator<Piece | und
 interface Compression {
   readonly dictionary: Bytes;
   readonly compressor: Compressor;
-  /** The share of a sample's size that remained after compression. */
-  readonly ratio: number;
+  /** The size of a block that is unpacked as a whole. */
+  readonly wholeBytes: number;
 }
 
 /** Builds a dictionary from one sample and tests it on another. Returns undefined if the ratio is too poor. */
@@ -104,11 +108,35 @@ function* tryCompression(readers: readonly SourceReader[], task: RecodeTask): Wo
   const dictionary = concatBytes(parts);
   const compressor = new Compressor(dictionary);
   let packedBytes = 0;
+  const blocks: Bytes[] = [];
   yield* sampler.take(2 * size, (bytes) => {
+    if (bytes.length <= blockBytesMax) blocks.push(bytes);
     packedBytes += compressor.compress(bytes).length;
   });
   const ratio = packedBytes / (2 * size);
-  return dictionary.length > 0 && ratio <= ratioMax ? { dictionary, compressor, ratio } : undefined;
+  if (dictionary.length === 0 || !(ratio <= ratioMax)) return undefined;
+  return { dictionary, compressor, wholeBytes: yield* chooseWholeBytes(blocks, compressor, ratio) };
+}
+
+/**
+ * Chooses the size of the blocks of small values, by trying it on a sample. The ratio alone does not suffice. If ten
+ * keys are updated in turn, each row repeats the tenth before it, and a block of five rows has nothing to refer to.
+ */
+function* chooseWholeBytes(blocks: readonly Bytes[], compressor: Compressor, ratio: number): Work<number> {
+  const storedBytesWith = (wholeBytes: number) => {
+    let bytes = 0;
+    for (const block of blocks)
+      for (let at = 0; at < block.length; at += wholeBytes)
+        bytes += blockOverheadBytes + compressor.compress(block.subarray(at, at + wholeBytes)).length;
+    return bytes;
+  };
+  const smallest = Math.max(packedBlock.wholeBytesMin, Math.ceil(packedBlock.storedBytes / ratio));
+  const storedBytesMax = smallest < blockBytesMax ? smallBlocksGrowthMax * storedBytesWith(blockBytesMax) : 0;
+  for (let wholeBytes = smallest; wholeBytes < blockBytesMax; wholeBytes *= 2) {
+    yield;
+    if (storedBytesWith(wholeBytes) <= storedBytesMax) return wholeBytes;
+  }
+  return blockBytesMax;
 }
 
 class Sampler {
@@ -222,7 +250,7 @@ class OutputBuilder {
 
   constructor(io: Io, codec: Compression | undefined) {
     this.#compressor = codec?.compressor;
-    this.#writer = new BlockWriter(16 << 10, io, codec?.ratio);
+    this.#writer = new BlockWriter(16 << 10, io, codec?.wholeBytes);
     this.#bytes = codec ? encodeDictionary(codec.dictionary) : noBytes;
     this.#dictionary = dictionaryIn(this.#bytes);
     this.#length = this.#end = this.#bytes.length;

@@ -10,6 +10,11 @@ import type { Output } from './command-tree.js';
 
 /** The exit code of a process killed by SIGPIPE. Node ignores that signal, so we emulate it. */
 const brokenPipeExitCode = 141;
+/**
+ * A command waits for a slow reader only beyond this much output. While it waits, as for a pager, the revision that it
+ * reads may be compacted, and the rest of its output would be lost.
+ */
+const pendingBytesMax = 32 << 20;
 let isLog = false;
 
 export function standardOutput(): Output {
@@ -18,7 +23,7 @@ export function standardOutput(): Output {
   return {
     out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),
     async drained() {
-      if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain');
+      if (process.stdout.writableLength > pendingBytesMax) await once(process.stdout, 'drain');
     },
     becomeLog() {
       isLog = true;

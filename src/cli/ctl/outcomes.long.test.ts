@@ -254,3 +254,19 @@ test('commands take the name of a member, and an empty one never means a member 
   equal((await listed()).length, 2);
   equal((await ctl('member', 'remove', added.out.split(/ +/)[1] ?? '')).code, 0);
 });
+
+test('a reader that pauses gets the whole export, although a compaction passes meanwhile', posix, async () => {
+  const value = 'v'.repeat(5000);
+  for (let i = 0; i < 800; i++) await etcd.put(`paused/${i}`, value);
+  const child = spawn(process.execPath, [binary, `--endpoints=${member.clientUrl}`, 'export', 'paused/']);
+  const exited = once(child, 'exit');
+  const sentBytes = async () => {
+    const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
+    return Number(/^etcd_network_client_grpc_sent_bytes_total (\S+)/m.exec(metrics)?.[1]);
+  };
+  const before = await sentBytes();
+  for (let tries = 0; tries < 600 && (await sentBytes()) - before < 800 * value.length; tries++) await sleep(50);
+  await etcd.compact((await etcd.put('other', '')).revision);
+  equal((await text(child.stdout)).trimEnd().split('\n').length, 800);
+  deepEqual(await exited, [0, null]);
+});

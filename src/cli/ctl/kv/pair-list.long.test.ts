@@ -9,7 +9,7 @@ import { Session } from '../session.js';
 
 const member = await startMember();
 const etcd = connect(member.clientUrl);
-const keyCount = 500;
+const keyCount = 900;
 const value = 'v'.repeat(50_000);
 const keys = Array.from({ length: keyCount }, (_, i) => `large/${String(i).padStart(3, '0')}`);
 before(async () => {
@@ -68,7 +68,7 @@ test('a slow reader holds up the next page, and does not see later writes', asyn
   await etcd.put(last, value);
   ok(out.equals(Buffer.from(keys.map((key) => `${key}\n${value}\n`).join(''))));
   const steps = waitedAt.map((bytes, i) => bytes - (waitedAt[i - 1] ?? 0));
-  ok(steps.length > 3 && steps.every((bytes, i) => bytes < (i === 0 ? 18 : 2) << 20), `${steps}`);
+  ok(steps.length > 3 && steps.every((bytes, i) => bytes < (i === 0 ? 25 : 9) << 20), `${steps}`);
 });
 
 test('a compaction after printing has begun is an error that says so', async () => {

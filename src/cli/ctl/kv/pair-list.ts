@@ -14,6 +14,8 @@ import type { Session } from '../session.js';
 
 /** A range up to this size is printed only once it is complete, so that an error prints nothing, as in etcdctl. */
 const heldBytesMax = 16 << 20;
+/** Pages are large, because etcd counts all remaining keys for each. */
+const pageBytes = 8 << 20;
 /** The memory of a decoded pair, apart from its key and value. */
 const pairOverheadBytes = 300;
 
@@ -70,7 +72,7 @@ export interface RangePrinter {
 
 /** Prints a range at one revision. The output is that of a single response. `request` must not sort, filter or limit. */
 export async function printRange(session: Session, request: Init<RangeRequest>, printer: RangePrinter): Promise<void> {
-  const pages = pagesOf(printer.caller, request, {});
+  const pages = pagesOf(printer.caller, request, {}, pageBytes);
   const start = await readStart(pages).catch((cause) => {
     // The revision was compacted between two pages, or the next member has not reached it. One request has no such gap.
     if (!(cause instanceof EtcdError && cause.code === grpcCode.outOfRange)) throw cause;

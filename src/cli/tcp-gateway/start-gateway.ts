@@ -4,6 +4,7 @@ import type { Logger } from '../../base/logger.js';
 import { redactArguments } from '../../base/text/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
+import { limitGarbage } from '../../host/process/garbage-limit.js';
 import { trackConnectionBytes, trackMemoryLimit } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
@@ -60,6 +61,7 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   if (endpoints.length === 0) throw new StartupError('no endpoints found');
   const memoryLimitBytes = trackMemoryLimit();
   spaceOutFullCollections(memoryLimitBytes);
+  limitGarbage(memoryLimitBytes);
   const gateway = await TcpGateway.listen({
     ...{ address, endpoints, dialing, retryDelayMs, log },
     descriptorsMax: fdLimit(),

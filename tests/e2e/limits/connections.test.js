@@ -253,3 +253,18 @@ for (const [name, { scheme, open, admitted, args }] of Object.entries(proxies))
     equal(await repeat(used, (at) => opened[at](medium)), used);
     await survives(t, { server, url, secureContext }, open);
   });
+
+test('the TCP gateway passes on large values within 96 MiB', async (t) => {
+  const [member, port] = [await Member.create(t), await freePort()];
+  await fill(member);
+  const group = new ControlGroup(t, 'memory', { port, stop: (signal) => server.stop(signal) });
+  group.limitMemory(96 << 20);
+  const flags = proxies['TCP gateway'].args(`127.0.0.1:${port}`, member);
+  const server = startProcess(t, group.wrap(commandOf('quorate', ...flags)));
+  const open = () => protocols.gRPC(t, `http://127.0.0.1:${port}`, {});
+  await waitFor('the gateway', () => open()(tiny));
+  const callers = Array.from({ length: 16 }, open);
+  for (let round = 0; round < 20; round++)
+    ok((await Promise.all(callers.map((call) => call(large)))).every(Boolean), `round ${round}`);
+  ok(server.isRunning);
+});

@@ -13,7 +13,7 @@ import { WalReplay } from './replay.js';
 import { SegmentReader, tornBytesMax } from './segment-reader.js';
 
 const root = dirname(dirname(dirname(dirname(fileURLToPath(import.meta.url)))));
-const testdata = join(root, 'src', 'wire', 'wal', 'testdata', 'go-3.7.1');
+const testdata = join(root, 'src', 'formats', 'wal', 'testdata', 'go-3.7.1');
 
 test('reads a log written by etcd', () => {
   const reader = new SegmentReader(crc32c);

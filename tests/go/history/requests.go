@@ -67,7 +67,12 @@ func (w *worker) deletion() *pb.DeleteRangeRequest {
 
 func (w *worker) read(serializable bool, revision int64) *pb.RangeRequest {
 	r := &pb.RangeRequest{Key: w.key(), Serializable: serializable, Revision: revision}
-	switch w.random.IntN(6) {
+	kinds := 6
+	if w.load.UnderFaults {
+		// Responses with many keys would take most of the time of each round's check.
+		kinds = 30
+	}
+	switch w.random.IntN(kinds) {
 	case 0:
 		r.Key, r.RangeEnd = prefix(w.random.IntN(prefixes))
 		r.Limit = int64(w.random.IntN(30))

@@ -1,7 +1,7 @@
 // @ts-check
 /** Controls the load from Go's own client, `tests/go/history`, and checks the history that it has recorded. */
 import { createReadStream } from 'node:fs';
-import { request } from 'node:http';
+import { Agent, request } from 'node:http';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
@@ -23,6 +23,8 @@ export class GoLoad {
   #process;
   #file;
   #base;
+  /** Tests ask for the progress a hundred times a second. */
+  #agent = new Agent({ keepAlive: true });
 
   /**
    * @param {Scope} scope
@@ -62,7 +64,7 @@ export class GoLoad {
     return new Promise((resolve, reject) => {
       const fail = (/** @type {Error} */ { message }) =>
         reject(new Error(`the load's command ${name} failed: ${message}\n${this.#process.tail}`));
-      request(`http://127.0.0.1:${this.#port}/${name}`, { method: 'POST', agent: false })
+      request(`http://127.0.0.1:${this.#port}/${name}`, { method: 'POST', agent: this.#agent })
         .on('response', (response) => text(response).then(JSON.parse).then(resolve, fail))
         .on('error', fail)
         .end(JSON.stringify(args));

@@ -104,14 +104,15 @@ type Load struct {
 	// Base is the last revision before this round, which may be compacted.
 	Base int64
 
-	mu        sync.Mutex
-	targets   []*Target
-	calls     []*Call
-	failures  []Failure
-	known     int64
-	compacted int64
-	leases    map[int64]*Lease
-	leaseIDs  []int64
+	mu           sync.Mutex
+	targets      []*Target
+	calls        []*Call
+	failures     []Failure
+	known        int64
+	acknowledged int64
+	compacted    int64
+	leases       map[int64]*Lease
+	leaseIDs     []int64
 	// maybe holds the leases whose grant got no response.
 	maybe   map[int64]bool
 	watches []*watcher
@@ -205,6 +206,13 @@ func (l *Load) Known() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.known
+}
+
+// Acknowledged returns the newest revision in the response to a write.
+func (l *Load) Acknowledged() int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.acknowledged
 }
 
 // Compacted returns the newest revision for which a compaction was requested.
@@ -365,6 +373,9 @@ func (w *worker) done(c *Call, answer interface {
 	}
 	l.mu.Lock()
 	l.calls = append(l.calls, c)
+	if _, isRead := c.Request.(*pb.RangeRequest); err == nil && !isRead {
+		l.acknowledged = max(l.acknowledged, answer.GetHeader().GetRevision())
+	}
 	l.mu.Unlock()
 }
 

@@ -54,7 +54,7 @@ func main() {
 		case "start":
 			l.Start(a.Plan)
 		case "progress":
-			result = map[string]int64{"known": l.Known(), "compacted": l.Compacted()}
+			result = map[string]int64{"known": l.Known(), "acknowledged": l.Acknowledged(), "compacted": l.Compacted()}
 		case "drain":
 			l.Drain()
 		case "session":

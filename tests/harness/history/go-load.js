@@ -71,7 +71,11 @@ export class GoLoad {
     });
   }
 
-  /** @returns {Promise<{ known: number, compacted: number }>} The newest revision in any response, and in a compaction. */
+  /**
+   * The newest revision in any response or event, in the response to a write, and in a compaction.
+   *
+   * @returns {Promise<{ known: number, acknowledged: number, compacted: number }>}
+   */
   progress() {
     return this.command('progress');
   }

@@ -125,14 +125,14 @@ export class Workload {
   }
 
   /**
-   * Waits until the revision has grown by `count`.
+   * Waits until the acknowledged revision has grown by `count`.
    *
    * @param {number} count
    */
   async writes(count) {
-    const known = async () => (await this.#load.progress()).known;
-    const revision = (await known()) + count;
-    await this.#waitFor(`${count} more writes`, async () => (await known()) >= revision);
+    const acknowledged = async () => (await this.#load.progress()).acknowledged;
+    const revision = (await acknowledged()) + count;
+    await this.#waitFor(`${count} more writes`, async () => (await acknowledged()) >= revision);
   }
 
   /** @param {number} revision */

@@ -61,8 +61,8 @@ export class TimeShares {
   }
 
   /**
-   * Runs at least one slice, and continues until inline work is the class with the least time used, or the run's time
-   * is up. `endSlice` writes a slice's output, and its time is charged to that slice. Returns true if work is left.
+   * Runs at least one slice, and continues until inline work is the class with the least time used. `endSlice` writes a
+   * slice's output, and its time is charged to that slice. Returns true if work is left.
    */
   run(endSlice: () => void): boolean {
     this.#chargeInline(sliceMsMin);
@@ -81,12 +81,7 @@ export class TimeShares {
       this.#isRunning = false;
       this.#thread.enter('inline');
     }
-    if (next === undefined) return false;
-    // What the deadline has cut off is not owed. Otherwise inline work would draw further ahead with each turn, until
-    // all busy classes were at the limit of their credit. They would then tie, and the first in the list would always
-    // win. A class whose work has just arrived, such as the applying of one put, would wait behind all of that credit.
-    this.#inlineMs = Math.min(this.#inlineMs, next.usedMs);
-    return true;
+    return next !== undefined;
   }
 
   #step(share: ClassAccount, endSlice: () => void): void {

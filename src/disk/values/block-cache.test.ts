@@ -74,19 +74,24 @@ test('blocks stay large if smaller ones would lose the repeats between rows', as
     const task = new Random(10 * Math.floor(main / 200) + (main % 10));
     return utf8(`${Buffer.from(task.bytes(96)).toString('base64')} step ${main % 200}`);
   };
-  const diskBytesWith = async (wholeBytesMin: number) => {
+  // All but every `spacing`th row are dropped.
+  const diskBytesWith = async (wholeBytesMin: number, spacing: number) => {
     const usual = packedBlock.wholeBytesMin;
     packedBlock.wholeBytesMin = wholeBytesMin;
     const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
-    for (let main = 1; main <= 30_000; main++) values.append(main, 0, false, progressAt(main));
+    const mains = Array.from({ length: 10_000 * spacing }, (_, at) => at + 1);
+    for (const main of mains) values.append(main, 0, false, progressAt(Math.floor(main / spacing)));
     await committed(values);
-    values.drop(1, 0, false);
+    for (const main of mains) if (main === 1 || main % spacing !== 0) values.drop(main, 0, false);
     await defragmented(values);
     const { diskBytes } = values;
     await values.close();
     packedBlock.wholeBytesMin = usual;
     return diskBytes;
   };
-  const growth = (await diskBytesWith(packedBlock.wholeBytesMin)) / (await diskBytesWith(blockBytesMax));
-  ok(growth <= 1.15, `${growth} times the disk space`);
+  for (const spacing of [1, 8]) {
+    const bytes = await diskBytesWith(packedBlock.wholeBytesMin, spacing);
+    const growth = bytes / (await diskBytesWith(blockBytesMax, spacing));
+    ok(growth <= 1.15, `${growth} times the disk space with a spacing of ${spacing}`);
+  }
 });

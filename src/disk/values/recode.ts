@@ -104,13 +104,14 @@ function* tryCompression(readers: readonly SourceReader[], task: RecodeTask): Wo
   const sampler = new Sampler(readers, task.pieceBytes);
   const size = Math.min(dictionaryBytesMax, task.liveBytes >>> 5);
   const parts: Bytes[] = [];
-  yield* sampler.take(size, (bytes) => parts.push(bytes));
+  yield* sampler.take({ wantedBytes: size }, (bytes) => parts.push(bytes));
   const dictionary = concatBytes(parts);
   const compressor = new Compressor(dictionary);
   let packedBytes = 0;
   const blocks: Bytes[] = [];
-  yield* sampler.take(2 * size, (bytes) => {
-    if (bytes.length <= blockBytesMax) blocks.push(bytes);
+  // The copy joins the live rows of sparse blocks, so this sample does too.
+  yield* sampler.take({ wantedBytes: 2 * size, sampleBytesMin: 0.75 * blockBytesMax }, (bytes) => {
+    blocks.push(bytes.subarray(0, blockBytesMax));
     packedBytes += compressor.compress(bytes).length;
   });
   const ratio = packedBytes / (2 * size);
@@ -139,6 +140,11 @@ function* chooseWholeBytes(blocks: readonly Bytes[], compressor: Compressor, rat
   return blockBytesMax;
 }
 
+interface SampleSizes {
+  readonly wantedBytes: number;
+  readonly sampleBytesMin?: number;
+}
+
 class Sampler {
   readonly #blocks: readonly { readonly reader: SourceReader; readonly number: number }[];
   #step = 0;
@@ -150,25 +156,32 @@ class Sampler {
     this.#blocks = readers.flatMap((reader) => reader.liveBlocks.map((number) => ({ reader, number })));
   }
 
-  *take(wantedBytes: number, visit: (sample: Bytes) => void): Work<void> {
+  /** Each sample has the live rows of one block, and of the next ones until it has `sampleBytesMin`. */
+  *take({ wantedBytes, sampleBytesMin = 1 }: SampleSizes, visit: (sample: Bytes) => void): Work<void> {
     let seenBytes = 0;
     for (let left = wantedBytes; left > 0;) {
       // Sample at multiples of the golden ratio, which are evenly spread for any number of samples.
-      const chosen = this.#blocks[Math.floor(((++this.#step * 0.618_034) % 1) * this.#blocks.length)];
-      if (chosen === undefined) return;
-      const block = chosen.reader.open(chosen.number, 0);
+      let at = Math.floor(((++this.#step * 0.618_034) % 1) * this.#blocks.length);
       const rows: Bytes[] = [];
-      for (; chosen.reader.findLiveRow(); block.next()) {
-        yield* block.unpackInSlices(this.sliceBytes);
-        rows.push(block.rowBytes().subarray(0, sampleBytesMax));
+      for (let rowBytes = 0; rowBytes < sampleBytesMin; at++) {
+        const chosen = this.#blocks[at];
+        if (chosen === undefined) break;
+        const block = chosen.reader.open(chosen.number, 0);
+        for (; chosen.reader.findLiveRow(); block.next()) {
+          yield* block.unpackInSlices(this.sliceBytes);
+          const row = block.rowBytes().slice(0, sampleBytesMax);
+          rows.push(row);
+          rowBytes += row.length;
+        }
+        seenBytes += block.end - block.start;
+        if (seenBytes < this.sliceBytes) continue;
+        seenBytes = 0;
+        yield;
       }
+      if (rows.length === 0) return;
       const bytes = concatBytes(rows).slice(0, Math.min(left, sampleBytesMax));
       visit(bytes);
       left -= bytes.length;
-      seenBytes += block.end - block.start;
-      if (seenBytes < this.sliceBytes) continue;
-      seenBytes = 0;
-      yield;
     }
   }
 }

@@ -43,6 +43,6 @@ export function formatted(printable: Printable, format: Format): Text {
   }
 }
 
-export function unsupported(format: Format): never {
+function unsupported(format: Format): never {
   throw badFeature(`${format} not supported as output format`);
 }

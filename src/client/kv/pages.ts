@@ -17,7 +17,6 @@ export async function* pagesOf(
   caller: Pick<Caller, 'call'>,
   request: Init<RangeRequest>,
   options: CallOptions,
-  pageBytes = pageBytesTarget,
 ): AsyncGenerator<RangeResponse & { readonly revision: number }> {
   let { key, revision = 0 } = request;
   let limit = firstLimit;
@@ -40,7 +39,7 @@ export async function* pagesOf(
     if (!page.more || last === undefined) return;
     reader = paced(caller);
     key = successorOf(last.key);
-    limit = nextLimit(page.kvs, pageBytes);
+    limit = nextLimit(page.kvs);
   }
 }
 
@@ -51,10 +50,10 @@ function successorOf(key: Bytes): Bytes {
   return next;
 }
 
-function nextLimit(pairs: readonly KeyValue[], pageBytes: number): number {
+function nextLimit(pairs: readonly KeyValue[]): number {
   let bytes = 0;
   for (const { key, value } of pairs) bytes += key.length + value.length;
-  const keysPerPage = Math.floor((pairs.length * pageBytes) / Math.max(bytes, 1));
+  const keysPerPage = Math.floor((pairs.length * pageBytesTarget) / Math.max(bytes, 1));
   // Larger values may follow, so pages grow slowly.
   return Math.max(1, Math.min(keysPerPage, pairs.length * 4, limitMax));
 }

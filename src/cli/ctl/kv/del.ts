@@ -3,7 +3,14 @@ import { setTimeout } from 'node:timers/promises';
 import type { Init } from '../../../base/message-table.js';
 import { quote } from '../../../base/text/go-text.js';
 import type { Span } from '../../../client/kv/keys.js';
-import { type DeleteRangeRequest, DeleteRangeResponse, kvService, type RangeResponse } from '../../../gen/api.js';
+import { pagesOf } from '../../../client/kv/pages.js';
+import {
+  type DeleteRangeRequest,
+  DeleteRangeResponse,
+  type KeyValue,
+  kvService,
+  type RangeResponse,
+} from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues, Output } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { badArguments } from '../failure.js';
@@ -12,13 +19,10 @@ import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { keyRange } from './key-range.js';
-import { messageLayouts, type PairList, printRange, textFormats } from './pair-list.js';
 import { hexText, type PairStyle, pairText } from './pair-text.js';
 
 /** How long the user has to cancel a range deletion that may be unintended. */
 const cancelDelayMs = 2000;
-
-type DeleteStyle = PairStyle & { readonly keysOnly?: boolean };
 
 const delFlags: readonly CommandFlag[] = [
   bool('prefix', 'delete keys with matching prefix'),
@@ -47,18 +51,26 @@ async function dryRun(session: Session): Promise<void> {
   // Without comparisons, the failure branch never runs, but the server still validates and authorizes it.
   const { header } = await session.call(kvService.txn, { failure: [{ requestDeleteRange: range }] });
   const keysOnly = !session.isOn('prev-kv');
-  const style = { isHex: session.isHex, keysOnly };
-  const asDeleted = ({ kvs, count }: RangeResponse) => ({ ...(header && { header }), deleted: count, prevKvs: kvs });
-  await printRange(
-    session,
-    { ...range, keysOnly },
-    {
-      caller: session.bulkCaller(),
-      format: (response) => formatDelete(asDeleted(response), style),
-      layOut: (response) => layOutDelete(asDeleted(response), style),
-    },
-  );
+  const pages = pagesOf(session.bulkCaller(), { ...range, keysOnly }, {});
+  if (session.format === 'simple') await printPages(session, pages, keysOnly);
+  else {
+    const prevKvs: KeyValue[] = [];
+    for await (const { kvs } of pages) prevKvs.push(...kvs);
+    session.show(formatDelete({ ...(header && { header }), deleted: prevKvs.length, prevKvs }, session));
+  }
   session.output.err('Dry run: nothing was deleted.\n');
+}
+
+/** Prints the count and then each page as it arrives, so that a range of any size takes bounded memory. */
+async function printPages(session: Session, pages: AsyncIterable<RangeResponse>, keysOnly: boolean): Promise<void> {
+  const nameText = ({ key }: KeyValue) => [session.isHex ? hexText(key) : key, '\n'];
+  let isFirst = true;
+  for await (const { kvs, count } of pages) {
+    if (isFirst) session.print(`${count}\n`);
+    isFirst = false;
+    session.print(kvs.map((pair) => (keysOnly ? nameText(pair) : pairText(pair, session))));
+    await session.output.drained?.();
+  }
 }
 
 function rangeOf(args: readonly string[], flags: FlagValues): Span {
@@ -87,23 +99,15 @@ export async function deleteRequest(
   return { ...range, prevKv: isOn('prev-kv') };
 }
 
-export const formatDelete = (response: DeleteRangeResponse, style: DeleteStyle): Printable => ({
-  ...textFormats(layOutDelete(response, style), response.prevKvs),
-  ...messageFormats(DeleteRangeResponse, response),
-});
-
-const layOutDelete = ({ header, deleted }: DeleteRangeResponse, style: DeleteStyle): PairList => ({
-  simple: () => ({
-    before: `${deleted}\n`,
-    pair: (pair) => (style.keysOnly ? [style.isHex ? hexText(pair.key) : pair.key, '\n'] : pairText(pair, style)),
-  }),
-  fields: () => ({
-    before: [headerFields(header, style.isHex), field('Deleted', deleted)],
-    pair: (pair) => pairFields('Prev', pair, style.isHex),
-  }),
-  ...messageLayouts(DeleteRangeResponse, {
-    before: { header, deleted },
-    withPair: (pair) => ({ prevKvs: [pair] }),
-    after: {},
-  }),
-});
+export function formatDelete(response: DeleteRangeResponse, style: PairStyle): Printable {
+  const { header, deleted, prevKvs } = response;
+  return {
+    simple: () => [`${deleted}\n`, ...prevKvs.map((pair) => pairText(pair, style))],
+    fields: () => [
+      headerFields(header, style.isHex),
+      field('Deleted', deleted),
+      ...prevKvs.map((pair) => pairFields('Prev', pair, style.isHex)),
+    ],
+    ...messageFormats(DeleteRangeResponse, response),
+  };
+}

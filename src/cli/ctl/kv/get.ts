@@ -21,7 +21,6 @@ import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 import { keyRange } from './key-range.js';
-import { messageLayouts, type PairList, printRange, textFormats } from './pair-list.js';
 import { type PairStyle, pairText } from './pair-text.js';
 import { revisionAt } from './write-history.js';
 
@@ -68,15 +67,12 @@ export const getCommand: Command = {
   flags: getFlags,
   run: inSession(async (session) => {
     const given = getRequest(session.args, session.flags);
-    const valueOnly = session.isOn('print-value-only');
-    const style = { ...pairStyleOf(session), valueOnly };
+    const style = pairStyleOf(session);
     const request = session.isGiven('time') ? { ...given, revision: await chosenRevision(session) } : given;
-    if (canReadInPages(session, request) && (!valueOnly || session.format === 'simple'))
-      return printRange(session, request, {
-        caller: session,
-        format: (response) => formatRange(response, style),
-        layOut: (response) => layOutRange(response, style),
-      });
+    const valueOnly = session.isOn('print-value-only');
+    // The other formats begin with the header, which a stream sends last.
+    const printsOnlyPairs = session.format === 'simple' && !session.isOn('tree') && !session.isOn('count-only');
+    if (session.isOn('stream') && printsOnlyPairs) return printStream(session, request, { ...style, valueOnly });
     const response = await (session.isOn('stream')
       ? streamedRange(session, request)
       : session.call(kvService.range, request));
@@ -85,19 +81,9 @@ export const getCommand: Command = {
     if (valueOnly && session.format !== 'simple')
       throw badArguments('print-value-only is only for `--write-out=simple`');
     if (session.isOn('tree')) session.show({ simple: () => treeText(response.kvs, !session.isOn('keys-only')) });
-    else session.show(formatRange(response, style));
+    else session.show(formatRange(response, { ...style, valueOnly }));
   }),
 };
-
-function canReadInPages(session: Session, request: Init<RangeRequest>): boolean {
-  const { rangeEnd, limit, sortOrder, sortTarget, countOnly } = request;
-  const bounds = [request.minModRevision, request.maxModRevision, request.minCreateRevision, request.maxCreateRevision];
-  // To sort or filter, a server reads the whole range for each page.
-  const isPlainRange = Boolean(rangeEnd?.length) && ![limit, sortOrder, sortTarget, countOnly, ...bounds].some(Boolean);
-  // `--max-recv-bytes` limits the size of the whole result.
-  const needsOneResponse = session.isOn('stream') || session.isOn('tree') || session.number('max-recv-bytes') > 0;
-  return isPlainRange && !needsOneResponse;
-}
 
 /** Returns the revision for `--time`, and prints it to standard error. */
 async function chosenRevision(session: Session): Promise<number> {
@@ -157,12 +143,22 @@ function checkBounds(name: string, min: number, max: number): void {
   if (max > 0 && min > max) throw badFeature(`getMin${name}(=${min}) > getMax${name}(=${max})`);
 }
 
+const chunksOf = (session: Session, request: Init<RangeRequest>) =>
+  session.responses(kvService.rangeStream, request, { requireLeader: request.serializable !== true });
+
+/** Prints each chunk as it arrives, so that a range of any size takes bounded memory. */
+async function printStream(session: Session, request: Init<RangeRequest>, style: PairStyle): Promise<void> {
+  for await (const { rangeResponse } of chunksOf(session, request)) {
+    if (rangeResponse !== undefined) session.show(formatRange(rangeResponse, style));
+    await session.output.drained?.();
+  }
+}
+
 /** Reads the range as a stream, which uses less memory on the server. */
 async function streamedRange(session: Session, request: Init<RangeRequest>): Promise<RangeResponse> {
   let merged: RangeResponse = { kvs: [], more: false, count: 0 };
   const kvs: KeyValue[] = [];
-  const options = { requireLeader: request.serializable !== true };
-  for await (const { rangeResponse } of session.responses(kvService.rangeStream, request, options)) {
+  for await (const { rangeResponse } of chunksOf(session, request)) {
     if (rangeResponse === undefined) continue;
     const { header = merged.header, more, count } = rangeResponse;
     for (const pair of rangeResponse.kvs) kvs.push(pair);
@@ -171,21 +167,16 @@ async function streamedRange(session: Session, request: Init<RangeRequest>): Pro
   return merged;
 }
 
-export const formatRange = (response: RangeResponse, style: PairStyle): Printable => ({
-  ...textFormats(layOutRange(response, style), response.kvs),
-  ...messageFormats(RangeResponse, response),
-});
-
-const layOutRange = ({ header, more, count }: RangeResponse, style: PairStyle): PairList => ({
-  simple: () => ({ pair: (pair) => pairText(pair, style) }),
-  fields: () => ({
-    before: headerFields(header, style.isHex),
-    pair: (pair) => pairFields('', pair, style.isHex),
-    after: [field('More', more), field('Count', count)],
-  }),
-  ...messageLayouts(RangeResponse, {
-    before: { header },
-    withPair: (pair) => ({ kvs: [pair] }),
-    after: { more, count },
-  }),
-});
+export function formatRange(response: RangeResponse, style: PairStyle): Printable {
+  const { header, kvs, more, count } = response;
+  return {
+    simple: () => kvs.map((pair) => pairText(pair, style)),
+    fields: () => [
+      headerFields(header, style.isHex),
+      ...kvs.map((pair) => pairFields('', pair, style.isHex)),
+      field('More', more),
+      field('Count', count),
+    ],
+    ...messageFormats(RangeResponse, response),
+  };
+}

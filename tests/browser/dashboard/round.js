@@ -236,12 +236,15 @@ async function carryKeys({ operator, page, client }) {
 async function turnUsersOn(operator) {
   await operator.do('Add user…', 'user add root', { Name: 'root', Password: 'root' });
   await operator.do('Roles… root', 'grant-role root root', { Role: 'root' });
-  await operator.do('Enable authentication…', 'auth enable');
+  // The login replaces this dialog at once, so there may be no moment without one.
+  await operator.ask('Enable authentication…', 'auth enable');
+  await operator.submit();
   await logIn(operator);
 }
 
 async function logIn(operator) {
   const form = operator.page.getByRole('dialog', { name: 'Log in' });
+  await form.waitFor();
   for (const label of ['Name', 'Password']) await operator.type(form.getByLabel(label), 'root');
   await operator.page.keyboard.press('Enter');
   await form.waitFor({ state: 'detached' });

@@ -109,6 +109,21 @@ for (const [name, dictionary, vectors] of [
   });
 }
 
+test('unpacking stays within its input, its dictionary and its part of the output', () => {
+  const dictionary = times(3, pod);
+  const compressor = new Compressor(dictionary);
+  const text = concatBytes([times(5, pod), utf8('abcdefg'.repeat(9) + 'ab'.repeat(20)), dictionary.subarray(-20)]);
+  const margin = new Uint8Array(16).fill(255);
+  for (let length = 0; length <= text.length; length++) {
+    const input = text.subarray(0, length);
+    const packed = byteView(compressor.compress(input).slice());
+    const output = byteView(concatBytes([margin, new Uint8Array(length), margin]));
+    const decompressor = new Decompressor().open(packed, 0, packed.bytes.length);
+    ok(decompressor.fill(output, margin.length, margin.length + length, byteView(dictionary)));
+    deepEqual(output.bytes, concatBytes([margin, input, margin]));
+  }
+});
+
 test('a short output is as recorded', () => {
   const output = new Compressor(utf8('hello, world')).compress(utf8('hello, world; hello, word; 00112233445566778899'));
   equal(Buffer.from(output).toString('hex'), '07010c263b200ef00800643b203030313132323333343435353636373738383939');

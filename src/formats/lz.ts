@@ -25,7 +25,8 @@ const candidatesMax = 48;
 const goodLength = 32;
 const inputHashBits = 13;
 /** Up to this size, a loop copies faster than `set` or `copyWithin`. */
-const loopBytesMax = 96;
+const loopBytesMax = 128;
+const stepBytes = 8;
 
 const hexDigits = '0123456789abcdef';
 /** -1 for a byte that is not a hex digit. */
@@ -298,31 +299,42 @@ export class Decompressor {
   /** Unpacks the sequences that begin in `[from, until)`. Returns where the last one ends, or `invalid`. */
   #fillFrom(from: number, until: number, { output, start, end, dictionary }: DecompressTarget): number {
     const input = this.#input;
+    const { bytes, view } = input;
+    const outputView = output.view;
+    const dictionaryView = dictionary.view;
+    const dictionaryBytes = dictionary.bytes.length;
     let distance = this.#distance;
     let to = from;
     while (to < until) {
-      const token = input.bytes[this.#at++] ?? 0;
+      const token = bytes[this.#at++] ?? 0;
       let literals = token >>> 4;
       if (literals === literalsMask) {
         literals += this.#varint();
-        const pairs = input.bytes[this.#at++] ?? 0;
+        const pairs = bytes[this.#at++] ?? 0;
         if (2 * pairs > literals || to + literals > end) return invalid;
         literals -= 2 * pairs;
-        for (let i = 0; i < pairs; i++, to += 2)
-          output.view.setUint16(to, hexPairs[input.bytes[this.#at++] ?? 0] as number);
+        for (let i = 0; i < pairs; i++, to += 2) outputView.setUint16(to, hexPairs[bytes[this.#at++] ?? 0] as number);
       }
-      if (this.#at + literals > this.#end || to + literals > end) return invalid;
-      copy(input, this.#at, output, to, literals);
-      this.#at += literals;
+      const at = this.#at;
+      if (at + literals > this.#end || to + literals > end) return invalid;
+      if (literals <= loopBytesMax && at + literals + stepBytes <= bytes.length && to + literals + stepBytes <= end)
+        copySteps(view, at, outputView, to, literals);
+      else copy(input, at, output, to, literals);
+      this.#at = at + literals;
       to += literals;
       if (to === end) break;
       const length = matchMin + (token & lengthMask) + ((token & lengthMask) === lengthMask ? this.#varint() : 0);
       if ((token & sameDistance) === 0) distance = this.#varint();
       const before = start - (to - distance);
       if (this.#at > this.#end || distance === 0 || to + length > end) return invalid;
-      if (before <= 0) repeat(output, to - distance, to, to + length);
-      else if (before > dictionary.bytes.length || length > before) return invalid;
-      else copy(dictionary, dictionary.bytes.length - before, output, to, length);
+      const isShort = length <= loopBytesMax && to + length + stepBytes <= end;
+      if (before <= 0) {
+        if (isShort && distance >= stepBytes) copySteps(outputView, to - distance, outputView, to, length);
+        else repeat(output, to - distance, to, to + length);
+      } else if (before > dictionaryBytes || length > before) return invalid;
+      else if (isShort && length + stepBytes <= before)
+        copySteps(dictionaryView, dictionaryBytes - before, outputView, to, length);
+      else copy(dictionary, dictionaryBytes - before, output, to, length);
       to += length;
     }
     this.#distance = distance;
@@ -336,6 +348,14 @@ export class Decompressor {
       value |= (byte & 0x7f) << shift;
     }
     return value;
+  }
+}
+
+/** Rounds `length` up to whole steps, which saves the unpredictable branches of a remainder. */
+function copySteps(source: DataView, from: number, target: DataView, to: number, length: number): void {
+  for (let i = 0; i < length; i += stepBytes) {
+    target.setInt32(to + i, source.getInt32(from + i, true), true);
+    target.setInt32(to + i + 4, source.getInt32(from + i + 4, true), true);
   }
 }
 

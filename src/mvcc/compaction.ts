@@ -34,7 +34,7 @@ import { KvHasher } from './kv-hasher.js';
 import { decodeRevision, encodeRevision } from './revision-bytes.js';
 import { RevisionSet } from './revision-set.js';
 import { sizeFields } from './size-fields.js';
-import { isAnyAlive } from './sliced-scans.js';
+import { isAnyAlive, packed } from './sliced-scans.js';
 import type { Store, StoreOptions } from './store.js';
 import type { CompressedValue, ValueStore, ValueVisitor } from './value-store.js';
 
@@ -252,8 +252,7 @@ export class Compactor {
     this.#sliceRows = this.#sliceBytes = 0;
     this.#toDrop = [];
     const [main, sub] = [this.#nextMain, this.#nextSub];
-    if (values.scanPacked === undefined) values.scan(main, sub, job.revision + 1, this.#visit);
-    else values.scanPacked(main, sub, job.revision + 1, this.#visit);
+    packed(values).scan(main, sub, job.revision + 1, this.#visit);
     this.#debt.recordWork(this.#sliceRows * rowCostBytes + this.#sliceBytes);
     const toDrop = this.#toDrop;
     for (let i = 0; i < toDrop.length; i += 4)

@@ -102,10 +102,4 @@ export interface KeyIndex {
    * the index may change at revisions above `revision`.
    */
   compact(revision: number, from: Bytes | undefined, maxKeys: number, dropped: DroppedVisitor): Bytes | undefined;
-
-  /**
-   * Visits the revisions up to `revision` that a compaction to `revision` keeps and a hash must include: etcd's `Keep`.
-   * In key order.
-   */
-  visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void;
 }

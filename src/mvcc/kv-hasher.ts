@@ -11,14 +11,30 @@ import type { CompressedValue } from './value-store.js';
 
 const bucket = utf8(buckets.key);
 
-export class KvHasher {
+/** Checksums a stored revision as etcd's database has it: its key, then its value. */
+export class RowChecksum {
   readonly #key = new Uint8Array(revisionBytes + 1);
+
+  constructor(private readonly checksum: Checksum = crc32c) {}
+
+  extend(previous: number, main: number, sub: number, tombstone: boolean, value: Bytes | CompressedValue): number {
+    const sum = crc32c(this.#key, 0, writeRevision(this.#key, 0, main, sub, tombstone), previous);
+    return 'checksum' in value
+      ? combineCrc32c(sum, value.checksum(), value.length)
+      : this.checksum(value, 0, value.length, sum);
+  }
+}
+
+export class KvHasher {
+  readonly #rows: RowChecksum;
   #sum = 0;
   #compactRevision = -1;
   #revision = 0;
   #hasNoKeys = false;
 
-  constructor(private readonly checksum: Checksum = crc32c) {}
+  constructor(checksum?: Checksum) {
+    this.#rows = new RowChecksum(checksum);
+  }
 
   begin(compactRevision: number, revision: number, anyAlive: boolean): void {
     this.#hasNoKeys = !anyAlive;
@@ -36,12 +52,7 @@ export class KvHasher {
    */
   add(main: number, sub: number, tombstone: boolean, value: Bytes | CompressedValue): void {
     if (main > this.#revision || (tombstone && main === this.#compactRevision)) return;
-    const length = writeRevision(this.#key, 0, main, sub, tombstone);
-    const sum = crc32c(this.#key, 0, length, this.#sum);
-    this.#sum =
-      'checksum' in value
-        ? combineCrc32c(sum, value.checksum(), value.length)
-        : this.checksum(value, 0, value.length, sum);
+    this.#sum = this.#rows.extend(this.#sum, main, sub, tombstone, value);
   }
 
   end(): KvHash {

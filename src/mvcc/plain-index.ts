@@ -235,13 +235,6 @@ export class PlainIndex implements KeyIndex {
     return next;
   }
 
-  visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void {
-    for (const { changes } of this.#entries.from(noBytes)) {
-      const kept = changes[firstKeptIndex(changes, revision)];
-      if (kept !== undefined && kept.main <= revision && !kept.tombstone) visit(kept.main, kept.sub);
-    }
-  }
-
   #insert(key: Bytes): Entry {
     const entry = { key: key.slice(), changes: [], isAlive: false };
     this.#entries.add(entry);

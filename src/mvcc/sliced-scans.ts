@@ -4,8 +4,8 @@
  */
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/tasks/work.js';
-import type { KeyIndex } from './key-index.js';
-import type { RecordVisitor, ValueStore, ValuesView, ValueVisitor } from './value-store.js';
+import type { KeyIndex, KeyVisitor } from './key-index.js';
+import type { CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from './value-store.js';
 
 export interface ValueRange {
   readonly main?: number;
@@ -15,14 +15,23 @@ export interface ValueRange {
   readonly lengthsOnly?: boolean | undefined;
 }
 
-export function* scanValues(
-  values: Pick<ValuesView, 'scan'>,
+interface Scannable<Value> {
+  scan(main: number, sub: number, endMain: number, visit: ValueVisitor<Value>, lengthsOnly?: boolean): void;
+}
+
+/** The same values, for a hash. They stay compressed if the store can checksum them in that form. */
+export const packed = (values: ValueStore): Scannable<Bytes | CompressedValue> => ({
+  scan: (values.scanPacked ?? values.scan).bind(values),
+});
+
+export function* scanValues<Value = Bytes>(
+  values: Scannable<Value>,
   { main = 0, endMain = Number.POSITIVE_INFINITY, lengthsOnly }: ValueRange,
   budget: Pick<Budget, 'left'>,
-  visit: (...row: Parameters<ValueVisitor>) => void,
+  visit: (...row: Parameters<ValueVisitor<Value>>) => void,
 ): Work<void> {
   let next: readonly [main: number, sub: number] | undefined = [main, 0];
-  const bounded: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
+  const bounded: ValueVisitor<Value> = (main, sub, tombstone, value, skippedBytes) => {
     if (budget.left <= 0) next = [main, sub];
     else visit(main, sub, tombstone, value, skippedBytes);
     return next === undefined;
@@ -55,19 +64,24 @@ export function* scanRecords(
   }
 }
 
+/** Visits the keys that are alive at `revision`, `keysMax` per slice, until the visitor returns false. */
+export function* scanKeys(index: KeyIndex, revision: number, keysMax: number, visit: KeyVisitor): Work<void> {
+  for (let from: Bytes | undefined = noBytes; ; yield) {
+    from = index.scan(from, undefined, revision, visit, keysMax);
+    if (from === undefined) return;
+  }
+}
+
 /**
- * Returns whether any key was alive at `revision`, checking `keysMax` keys per slice. The first key usually matches,
- * but the scan may have to skip millions that were deleted earlier or created later.
+ * Returns whether any key was alive at `revision`. The first key usually matches, but the scan may have to skip
+ * millions that were deleted earlier or created later.
  */
 export function* isAnyAlive(index: KeyIndex, revision: number, keysMax: number): Work<boolean> {
   if (revision <= 0) return false;
   let found = false;
-  const visit = () => {
+  yield* scanKeys(index, revision, keysMax, () => {
     found = true;
     return false;
-  };
-  for (let from: Bytes | undefined = noBytes; ; yield) {
-    from = index.scan(from, undefined, revision, visit, keysMax);
-    if (from === undefined) return found;
-  }
+  });
+  return found;
 }

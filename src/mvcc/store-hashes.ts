@@ -3,21 +3,17 @@
  *
  * `HashKV(revision)` covers all history between the compacted revision and `revision`, plus those older revisions that
  * are still current at `revision`. Members therefore agree even when their compactions have progressed differently.
- *
- * etcd first collects the revisions to keep in a map (its `Keep`). Here each key is looked up in the index instead.
  */
 
-import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
+import { equalBytes, utf8 } from '../base/bytes.js';
 import { crc32c } from '../base/hashes/crc32c.js';
 import { abandonIf, Budget, restartIfStale, type Work } from '../base/tasks/work.js';
-import { KeyValue } from '../wire/messages/key-value.js';
 import { appliedKey, buckets, etcdBuckets, storageVersionKey, termKey } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
-import { KeyState } from './key-index.js';
-import { KvHasher } from './kv-hasher.js';
+import { KvHasher, RowChecksum } from './kv-hasher.js';
 import { Pin } from './pins.js';
-import { revisionBytes, writeRevision } from './revision-bytes.js';
-import { isAnyAlive, scanRecords, scanValues } from './sliced-scans.js';
+import { RevisionSet } from './revision-set.js';
+import { isAnyAlive, packed, scanKeys, scanRecords, scanValues } from './sliced-scans.js';
 import type { RevisionError, Store } from './store.js';
 
 /** Fixed cost of visiting one row (index lookup and iteration). Budgets in this file are in bytes. */
@@ -46,20 +42,20 @@ export function* hashKv(
 
 function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHash> {
   const { compactedRevision, index, values } = store;
-  const kv = new KeyValue();
-  const state = new KeyState();
-  const isAlive = (main: number, sub: number, value: Bytes) => {
-    kv.decode(value, 0, value.length);
-    return index.findAt(kv.key, revision, state) && state.main === main && state.sub === sub;
-  };
-  const anyAlive = yield* isAnyAlive(index, revision, Math.ceil(budget.left / visitCostBytes));
+  const keysMax = Math.ceil(budget.left / visitCostBytes);
+  const anyAlive = yield* isAnyAlive(index, revision, keysMax);
+  const kept = new RevisionSet();
+  if (anyAlive && compactedRevision > 0)
+    yield* scanKeys(index, revision, keysMax, (_, { main, sub }) => {
+      if (main <= compactedRevision) kept.add(main, sub);
+      return true;
+    });
   const hasher = new KvHasher(values.checksum);
   hasher.begin(compactedRevision, revision, anyAlive);
-  yield* scanValues(values, { endMain: revision + 1 }, budget, (main, sub, tombstone, value, skippedBytes) => {
+  yield* scanValues(packed(values), { endMain: revision + 1 }, budget, (main, sub, tombstone, value, skippedBytes) => {
     budget.left -= value.length + skippedBytes + visitCostBytes;
     // When no key is alive, etcd skips nothing, because it treats an empty set of revisions to keep as no filter.
-    if (main > compactedRevision || !anyAlive || (!tombstone && isAlive(main, sub, value)))
-      hasher.add(main, sub, tombstone, value);
+    if (main > compactedRevision || !anyAlive || kept.has(main, sub)) hasher.add(main, sub, tombstone, value);
   });
   return hasher.end();
 }
@@ -78,16 +74,14 @@ export function hashAll(store: Store, budget = new Budget()): Work<number> {
 }
 
 function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
-  const revision = new Uint8Array(revisionBytes + 1);
-  const { checksum = crc32c } = values;
+  const rows = new RowChecksum(values.checksum);
   let sum = 0;
   for (const name of etcdBuckets) {
     sum = crc32c(utf8(name), 0, name.length, sum);
     if (name === buckets.key) {
-      yield* scanValues(values, {}, budget, (main, sub, tombstone, value, skippedBytes) => {
+      yield* scanValues(packed(values), {}, budget, (main, sub, tombstone, value, skippedBytes) => {
         budget.left -= value.length + skippedBytes + visitCostBytes;
-        const length = writeRevision(revision, 0, main, sub, tombstone);
-        sum = checksum(value, 0, value.length, crc32c(revision, 0, length, sum));
+        sum = rows.extend(sum, main, sub, tombstone, value);
       });
     } else {
       yield* scanRecords(values, name, budget, (key, value) => {

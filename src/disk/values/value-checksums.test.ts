@@ -1,4 +1,4 @@
-// Proves: remembered checksums save a compaction the unpacking, and change neither its hash nor the damage that it finds.
+// Proves: remembered checksums save hashes the unpacking, and change neither their result nor the damage that they find.
 import { deepEqual, equal, notEqual, ok, throws } from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -11,6 +11,7 @@ import { loadStore } from '../../mvcc/loader.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';
 import { Store } from '../../mvcc/store.js';
+import { hashAll, hashKv } from '../../mvcc/store-hashes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
@@ -69,6 +70,8 @@ test('hashes equal those of values in memory, through copies, restarts and repla
       }
       if (random.oneIn(4)) await defragmented(values);
       const revision = Math.max(1, plain.revision - random.pick([0, 0, 3, 30]));
+      deepEqual(finish(hashKv(stored, revision)), finish(hashKv(plain, revision)), `seed ${seed}, round ${round}`);
+      equal(finish(hashAll(stored)), finish(hashAll(plain)), `seed ${seed}, round ${round}`);
       deepEqual(compact(stored, revision), compact(plain, revision), `seed ${seed}, round ${round}`);
       if (round % 12 !== 0) continue;
       await committed(values);
@@ -117,7 +120,7 @@ async function compressed(t: TestContext, cacheBytes = options.cacheBytes) {
   };
   const unpacked = unpackedAfter('other');
   ok(unpacked >= 84, `${unpacked}`);
-  return { values, unpackedAfter };
+  return { values, store, put, mock, unpackedAfter };
 }
 
 test('a value is unpacked once, even if its neighbor is dropped, and again after its file is copied', async (t) => {
@@ -125,6 +128,16 @@ test('a value is unpacked once, even if its neighbor is dropped, and again after
   deepEqual(['other', '3', '40'].map(unpackedAfter), [0, 0, 0]);
   await defragmented(values);
   ok(unpackedAfter('other') > 20);
+  await values.close();
+});
+
+test('HashKV and Hash unpack no value that a compaction has seen', async (t) => {
+  const { values, store, put, mock } = await compressed(t);
+  put('3', 0);
+  mock.resetCalls();
+  finish(hashKv(store, 0));
+  finish(hashAll(store));
+  equal(mock.callCount(), 0);
   await values.close();
 });
 

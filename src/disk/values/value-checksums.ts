@@ -1,5 +1,5 @@
 /**
- * Caches the CRC-32C of individually compressed values, so that a compaction can hash them without unpacking them
+ * Caches the CRC-32C of individually compressed values, so that compactions, `HashKV` and `Hash` need not unpack them
  * again.
  *
  * Rule: a checksum is used only for the stored bytes that it was computed from. The cache is keyed by file and by block

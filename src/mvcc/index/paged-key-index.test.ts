@@ -185,10 +185,6 @@ class Twin {
       if (revision < this.compacted) continue;
       deepEqual(ranged(this.index, all, undefined, revision), this.plain.range(all, undefined, revision));
     }
-    const kept: string[] = [];
-    this.index.visitKeptRevisions(this.compacted, (main, sub) => kept.push(`${main}/${sub}`));
-    const alive = [...this.plain.lists.keys()].sort().flatMap((key) => this.plain.at(key, this.compacted) ?? []);
-    deepEqual(kept, this.compacted === 0 ? kept : alive.map(({ main, sub }) => `${main}/${sub}`));
   }
 
   /** Loads the stored revisions into another index, which must return the same result for every read. */

@@ -236,13 +236,6 @@ export class PagedKeyIndex implements KeyIndex {
     return this.compaction.slice(revision, from ?? noBytes, maxKeys, dropped);
   }
 
-  /** Visits the revision of each key that is alive at `revision`. A compaction to `revision` keeps these puts. */
-  visitKeptRevisions(revision: number, visit: (main: number, sub: number) => void): void {
-    const cursor = new ScanCursor(this);
-    cursor.begin(noBytes, undefined);
-    while (cursor.nextAlive(revision, this.history)) visit(cursor.state.main, cursor.state.sub);
-  }
-
   #countAt(key: Bytes, end: Bytes | undefined, revision: number): number {
     const cursor = new ScanCursor(this);
     cursor.begin(key, end);

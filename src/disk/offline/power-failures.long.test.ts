@@ -219,7 +219,7 @@ const scenarios: Readonly<Record<string, [Scenario, RegExp]>> = {
   'the migration from format 3': [migration(3), /^sync .*\/member$/],
   "the conversion of etcd's directory": [conversion, /^sync .*\/values\.new$/],
   "the adoption of etcd's directory": [adoption, /^sync .*\.wal$/],
-  'the way back to etcd in place': [revert, /^sync .*\/db\.part$/],
+  'the way back to etcd in place': [revert, /^sync .*\/output\.part$/],
   'a salvage': [salvage, /^sync .*\.part$/],
 };
 

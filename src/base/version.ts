@@ -6,4 +6,4 @@ export const apiVersion = '3.7.5';
 export const minClusterVersion = '3.0.0';
 /** The lowest cluster version that we join. Older members fail permanently on newer members' log entries. */
 export const joinableVersionMin = '3.5.0';
-export const productVersion = '0.8.0';
+export const productVersion = '0.9.0';

@@ -146,7 +146,7 @@ spec:
             topologyKey: kubernetes.io/hostname
       containers:
         - name: quorate
-          image: "quorate:0.8.0"
+          image: "quorate:0.9.0"
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

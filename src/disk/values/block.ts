@@ -341,7 +341,6 @@ export class Block {
   }
 }
 
-/** The size at which a block that is compressed as a whole takes about `packedBlock.storedBytes` on disk. */
 /** Writes blocks one after the other into slabs of memory, which are written to the file unchanged. */
 export class BlockWriter {
   slab: Bytes;

@@ -17,7 +17,7 @@ export interface EmbeddedMember extends AsyncDisposable {
 }
 
 /**
- * Starts a member and resolves when it is ready for clients. In a new multi-member cluster, that requires a quorum.
+ * Starts a member and resolves when it is ready for clients. That requires a quorum, and in a new cluster all members.
  * Rejects with a one-line reason if the member cannot start.
  */
 export async function startMember(options: EmbedOptions = {}): Promise<EmbeddedMember> {

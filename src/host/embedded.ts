@@ -11,15 +11,22 @@ import type { EmbeddedMember } from './embed.js';
 import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-options.js';
 import { startHost } from './host.js';
 import type { HostOptions } from './host-options.js';
+import { warnOfSlowStart } from './slow-start-warning.js';
 
 /** The placeholder peer URL of a standalone member. Nothing listens on it. */
 const placeholderPeerUrl = 'http://localhost:2380';
 
+type Embedded = { readonly member: EmbeddedMember; readonly server: Server };
+
 /** Starts a member. Also returns its `server`, so that tests can inject faults. */
-export async function startEmbedded(
-  input: EmbedOptions,
-): Promise<{ readonly member: EmbeddedMember; readonly server: Server }> {
+export async function startEmbedded(input: EmbedOptions): Promise<Embedded> {
   const options = readOptions(input);
+  if (input.log !== undefined) return start(options, true);
+  const { log, stop } = warnOfSlowStart();
+  return start({ ...options, log }, false).finally(stop);
+}
+
+async function start(options: ReturnType<typeof readOptions>, hasLog: boolean): Promise<Embedded> {
   const { dir = 'memory', listenClientUrls = defaultClientUrls(options), name = 'default', log } = options;
   const { listenPeerUrls = '', advertisePeerUrls = listenPeerUrls || placeholderPeerUrl } = options;
   const urls = listenClientUrls.split(',');
@@ -35,6 +42,7 @@ export async function startEmbedded(
     },
     cluster: () => ({
       initialCluster: options.initialCluster ?? peerUrls.map((url) => `${name}=${url}`).join(),
+      isDefaultCluster: options.initialCluster === undefined,
       token: options.initialClusterToken ?? defaultClusterToken,
       discovery: options.discovery,
       state: options.initialClusterState ?? 'new',
@@ -91,7 +99,7 @@ export async function startEmbedded(
   const left = host.left.then(close, async (cause: unknown) => {
     await close();
     // Without this warning, a program that has no log and ignores `left` would lose its member silently.
-    if (input.log === undefined) process.emitWarning(`the embedded member has stopped: ${errorText(cause)}`, 'Quorate');
+    if (!hasLog) process.emitWarning(`the embedded member has stopped: ${errorText(cause)}`, 'Quorate');
     throw cause;
   });
   // Callers may ignore `left`, so a rejection must not count as unhandled.

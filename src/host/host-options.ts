@@ -44,7 +44,10 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPort
   /** `--replace-lost-member`. With `rejoins`, a member also rejoins if it finds at startup that it was removed. */
   readonly replacement?: { readonly credentials: Credentials; readonly rejoins: boolean } | undefined;
   /** Returns the initial cluster settings. */
-  cluster(): Pick<BootstrapOptions, 'initialCluster' | 'token' | 'discovery' | 'state' | 'allowsAbsent' | 'callRecord'>;
+  cluster(): Pick<
+    BootstrapOptions,
+    'initialCluster' | 'isDefaultCluster' | 'token' | 'discovery' | 'state' | 'allowsAbsent' | 'callRecord'
+  >;
   /** Storage options for `urls.dataDir`. Undefined for an in-memory member. */
   readonly disk: Omit<DiskStorageOptions, 'dir' | 'servesV2' | 'forceNewCluster' | 'log' | 'counters'> | undefined;
   /** Locks the data directory, once the ports are bound. Omit it if the caller already holds the lock. */

@@ -14,7 +14,7 @@ import { Counters } from '../base/metrics/counters.js';
 import { timerDelayMs } from '../base/timers/timer-limit.js';
 import { callersNeeded } from '../cluster/stored-start.js';
 import { missingDataError } from '../disk/data-dir/data-dir.js';
-import { forcedRecordIn, lateCallRecordIn } from '../disk/data-dir/layout.js';
+import { forcedRecordIn, lateCallRecordIn, planRecordIn } from '../disk/data-dir/layout.js';
 import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/data-dir/quarantine-member.js';
 import { repairDirectory } from '../disk/data-dir/repair-directory.js';
 import { diskStorage } from '../disk/disk-storage.js';
@@ -79,6 +79,8 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
       },
     });
     await host.started;
+    // The log now names the members. `ready` also resolves if the member is stopped first.
+    host.ready.then(() => host.isStopping || planRecordOf(options)?.remove()).catch(() => {});
     return host;
   } catch (cause) {
     await deps.close();
@@ -198,6 +200,7 @@ class LazyBootstrap {
     if (this.options.requireData === true) throw missingDataError(urls.dataDir);
     this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
+      planRecord: planRecordOf(this.options),
       isRejoining: replacement !== undefined && hasQuarantine(urls.dataDir),
       listenMs: listenMsFor(this.options),
       name: member.name,
@@ -214,6 +217,8 @@ class LazyBootstrap {
     return this.result;
   }
 }
+
+const planRecordOf = ({ disk, urls }: HostOptions) => disk && new RecordFile(planRecordIn(urls.dataDir));
 
 const listenMsFor = ({ isEmbedded, urls, member }: HostOptions): number =>
   isEmbedded === true ? 0 : listenMsOf(urls, member.electionMs);

@@ -128,6 +128,36 @@ test('with --allow-absent-members, two of three found a cluster, and the third j
   await untilSaid(a.start(), '--allow-absent-members is set, although this member has data');
 });
 
+test('founders that restart without their --initial-* flags while they wait still form one cluster', async (t) => {
+  const [a, b, c] = await notStarted(t, ['--initial-cluster-token=own']);
+  await Promise.all([a, b].map((member) => untilSaid(member.start(), waiting)));
+  for (const member of [a, b]) {
+    await member.stop(member === a ? 'SIGKILL' : 'SIGTERM');
+    member.initialCluster = '';
+    member.flags = ['--initial-advertise-peer-urls=http://localhost:2380'];
+    await untilSaid(member.start(), 'continuing the first start');
+  }
+  await Promise.all([a, b, c.start()].map((member) => member.ready()));
+  await a.connect().put('kept', 'yes');
+  for (const member of [b, c]) ok(await member.connect().get('kept'), member.name);
+  await waitFor('the removal of the plan', () => !existsSync(join(a.dataDir, 'member', 'planned')));
+  await a.restart();
+});
+
+test('a member that restarts without its discovery flags founds a cluster of one only if it is named', async (t) => {
+  const flags = [`--discovery-endpoints=127.0.0.1:${await freePort()}`, '--discovery-token=t'];
+  const member = await Member.create(t, { flags });
+  const alone = member.initialCluster;
+  member.initialCluster = '';
+  member.start();
+  await waitFor('the discovery', () => existsSync(join(member.dataDir, 'member', 'planned')));
+  await member.stop('SIGKILL');
+  member.flags = [];
+  await checkRefused(member.start(), /still looking for its cluster.*to found a cluster of one instead, run rm /s);
+  member.initialCluster = alone;
+  await member.start().ready();
+});
+
 test('an added voter that the quorum needs joins only with --allow-absent-members', async (t) => {
   const cluster = await startCluster(t, { programs: ['quorate', 'quorate'], flags: ['--strict-reconfig-check=false'] });
   const [a, b] = /** @type {Three} */ (cluster.members);

@@ -17,6 +17,7 @@ import { requireLockSupport } from '../platform.js';
 import { isDiskFull } from '../space/disk-reserve.js';
 import { type DataDirLock, lockDataDir, pidFileOf, thisProcess } from './data-dir-lock.js';
 import { checkFormat } from './data-format.js';
+import { planRecordIn } from './layout.js';
 import { rejectUnfinished } from './new-directory.js';
 
 const retryMs = 200;
@@ -63,7 +64,7 @@ export const missingDataError = (dir: string): Unservable =>
 
 /** Removes the empty folders that `acquireDataDir` created. Throws if they contain data. */
 export function removeEmptyMemberDir(dir: string): void {
-  rmSync(pidFileOf(dir), { force: true });
+  for (const path of [pidFileOf(dir), planRecordIn(dir)]) rmSync(path, { force: true });
   removeFolders(join(dir, 'member'));
 }
 

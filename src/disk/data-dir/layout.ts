@@ -19,6 +19,10 @@ export const restoreMarkerIn = (dataDir: string): string => join(dataDir, 'membe
 export const callRecordName = 'called-by';
 export const callRecordIn = (dataDir: string): string => join(dataDir, 'member', callRecordName);
 
+/** The file in `member` that records which cluster this member waits for, until it first serves. */
+export const planRecordName = 'planned';
+export const planRecordIn = (dataDir: string): string => join(dataDir, 'member', planRecordName);
+
 /** The file that records that the member's last start had `--force-new-cluster`. */
 export const forcedRecordIn = (dataDir: string): string => join(dataDir, 'member', 'forced');
 

@@ -29,13 +29,13 @@ import type { Identity } from '../../disk/storage.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
 import { describeCaller, type EarlyPorts, learnersMaxOf, serveAsEmpty, stateOf } from './peer-states.js';
+import { type PlanOptions, plannedCluster } from './planned-cluster.js';
 import type { RecordFile } from './record-file.js';
 import type { JoinResult, Replacement } from './replacement/replacement.js';
 
-export interface BootstrapOptions extends BootstrapFlags {
+export interface BootstrapOptions extends BootstrapFlags, PlanOptions {
   /** Used to dial members with `https` URLs. */
   readonly dialing: SecureDialing;
   readonly ports: EarlyPorts;
@@ -43,9 +43,6 @@ export interface BootstrapOptions extends BootstrapFlags {
   readonly walIdentity: Identity | undefined;
   /** Replaces a member that has lost its data. If unset, such a member cannot start. */
   readonly replacement?: Replacement | undefined;
-  /** Finds the initial cluster. `initialCluster` is then ignored. */
-  readonly discovery?: Discovery | undefined;
-  readonly state: 'new' | 'existing';
   /** True if the old data is quarantined. Members that were removed together must not create an empty cluster. */
   readonly isRejoining?: boolean;
   /** `--allow-absent-members`. */
@@ -62,7 +59,6 @@ export interface BootstrapOptions extends BootstrapFlags {
   readonly readReplica?: boolean;
   /** Timeout for the members of a running cluster to report their versions. */
   readonly requestTimeoutMs: number;
-  readonly log: Logger;
 }
 
 export interface Bootstrap {
@@ -77,15 +73,15 @@ export interface Bootstrap {
   readonly hasNoQuota?: boolean;
 }
 
+const replicaCannotFound =
+  '--replica cannot found a cluster: add this member with `quoratectl member add --replica`, and start it with --initial-cluster-state=existing';
+
 /** Rejects with etcd's error message if this member cannot start. */
 export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
   const { discovery, readReplica = false } = options;
-  const mustCreate = discovery !== undefined || (options.state === 'new' && options.replacement === undefined);
-  if (readReplica && mustCreate)
-    throw new Error(
-      '--replica cannot found a cluster: add this member with `quoratectl member add --replica`, and start it with --initial-cluster-state=existing',
-    );
-  const config = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
+  if (readReplica && discovery !== undefined) throw new Error(replicaCannotFound);
+  const config = { ...options, ...(await plannedCluster(options)) };
+  if (readReplica && config.state === 'new' && options.replacement === undefined) throw new Error(replicaCannotFound);
   const bootstrap = await (config.state === 'new' || config.replacement !== undefined
     ? createOrJoin(config)
     : joinCluster(config));

@@ -71,6 +71,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({
       initialCluster: config.initialCluster,
+      isDefaultCluster: !origins.has('initialCluster'),
       token: config.initialClusterToken,
       discovery: discoveryOf(config),
       // A member that `backup restore-once` left empty must join its cluster instead of bootstrapping a new one.

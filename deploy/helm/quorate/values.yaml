@@ -31,7 +31,8 @@ service:
 # Only members reach the peer port. Unless clients need a password or a certificate, only this namespace reaches the
 # client port.
 networkPolicy:
-  # With "auto", `helm install` gives a new cluster the policy, and an upgrade, a restore or a takeover adds none.
+  # With "auto", `helm install` gives a new cluster the policy, unless one of yours selects its pods. An upgrade, a
+  # restore or a takeover adds none.
   # WITH ARGO CD OR `helm template`, SET THIS TO true: there, the chart cannot tell a new cluster, and adds no policy.
   enabled: auto
   # Further sources, as in the `from` of a NetworkPolicy. Either list turns "auto" into true.

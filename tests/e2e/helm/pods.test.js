@@ -201,6 +201,31 @@ test('ports: a new cluster is closed even if Helm creates its namespace', async 
   doesNotMatch(await kubectl('get', 'statefulset/quorate', '--namespace=created', '--output=yaml'), /warning/);
 });
 
+test("ports: the chart's policy does not widen one that already selects the pods", async (t) => {
+  const { kubectl, helm } = await releaseIn('own-policy');
+  const file = join(tempDir(t), 'policy.json');
+  const where = (operator, ...values) => ({ podSelector: { matchExpressions: [{ key: 'app', operator, values }] } });
+  for (const [spec, applies] of [
+    [{ podSelector: {} }, true],
+    [{ podSelector: {}, policyTypes: ['Egress'] }, false],
+    [{ podSelector: { matchLabels: { app: 'quorate', team: 'a' } } }, true],
+    [{ podSelector: { matchLabels: { app: 'quorate', team: 'b' } } }, false],
+    [where('In', 'shop', 'quorate'), true],
+    [where('In', 'shop'), false],
+    [where('NotIn', 'shop'), true],
+    [where('NotIn', 'quorate'), false],
+    [where('Exists'), true],
+    [where('DoesNotExist'), false],
+  ]) {
+    const policy = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { name: 'mine' }, spec };
+    writeFileSync(file, JSON.stringify(policy));
+    await kubectl('replace', '--force', '--filename', file);
+    const output = await helm('install', 'quorate', chart, '--dry-run=server', '--set=podLabels.team=a');
+    equal(output.includes('kind: NetworkPolicy'), !applies, JSON.stringify(spec));
+    equal(output.includes('would widen yours: mine'), applies, JSON.stringify(spec));
+  }
+});
+
 test('ports: a new cluster stays closed until the values open it, and no policy outlives its release', async (t) => {
   const { helm, apply, isClosed } = await releaseIn('born-closed');
   const uninstall = async () => {

@@ -6,6 +6,7 @@ Who may reach the ports.
    because any other may have clients or members that the chart does not know of.
 3. A cluster counts as new only if the API server confirms it. Argo CD and `helm template` render each upgrade as an
    installation, and cannot ask.
+4. Policies add up, so the chart adds none by itself to pods that another policy already isolates.
 */}}
 
 {{/* Whether `lookup` reaches no API server. A list is never empty otherwise, even before its namespace exists. */}}
@@ -53,6 +54,29 @@ true
 {{ include "quorate.name" . }}-ports
 {{- end }}
 
+{{/* The names of the other policies that limit who reaches these pods. */}}
+{{- define "quorate.otherPolicies" -}}
+{{- $names := list -}}
+{{- $policies := (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
+{{- $sets := prepend .replicaSets . -}}
+{{- $own := list -}}
+{{- range $sets }}{{ $own = append $own (include "quorate.policyName" .) }}{{ end -}}
+{{- range $policy := $policies }}{{ range $sets -}}
+{{- $labels := merge (include "quorate.labels" . | fromYaml) .Values.podLabels -}}
+{{- $selector := $policy.spec.podSelector | default dict -}}
+{{- $applies := and (has "Ingress" $policy.spec.policyTypes) (not (has $policy.metadata.name $own)) -}}
+{{- range $key, $value := $selector.matchLabels -}}
+{{- if not (and (hasKey $labels $key) (eq (toString (get $labels $key)) $value)) }}{{ $applies = false }}{{ end -}}
+{{- end -}}
+{{- range $selector.matchExpressions -}}
+{{- $isFound := and (hasKey $labels .key) (or (not .values) (has (toString (get $labels .key)) .values)) -}}
+{{- if ne $isFound (has .operator (list "In" "Exists")) }}{{ $applies = false }}{{ end -}}
+{{- end -}}
+{{- if $applies }}{{ $names = append $names $policy.metadata.name }}{{ end -}}
+{{- end }}{{ end -}}
+{{- uniq $names | join ", " -}}
+{{- end }}
+
 {{/* The name includes the release, because Helm refuses to adopt what another release has left behind. */}}
 {{- define "quorate.portsRecordName" -}}
 {{ include "quorate.policyName" . }}-of-{{ .Release.Name }}
@@ -64,12 +88,15 @@ is first turned off, and then "open". Empty if the release never installed a new
 */}}
 {{- define "quorate.defaultPorts" -}}
 {{- $recorded := dig "data" "default" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.portsRecordName" .)) -}}
-{{- $isClosed := include "quorate.isNew" . -}}
-{{- if and (eq $recorded "closed") (not .Values.takeover.podTemplate) -}}
+{{- $isClosed := false -}}
+{{- if eq (toString .Values.networkPolicy.enabled) "false" -}}
+{{- else if and (eq $recorded "closed") (not (or .Values.takeover.podTemplate .Release.IsInstall)) -}}
 {{- /* An upgrade adds no policy that is missing, as it is after a return to an older chart. */ -}}
-{{- $isClosed = or .Release.IsInstall (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .)) -}}
+{{- $isClosed = lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .) -}}
+{{- else if or (and (eq $recorded "closed") (not .Values.takeover.podTemplate)) (include "quorate.isNew" .) -}}
+{{- $isClosed = not (include "quorate.otherPolicies" .) -}}
 {{- end -}}
-{{- if and $isClosed (ne (toString .Values.networkPolicy.enabled) "false") }}closed{{ else if $recorded }}open{{ end -}}
+{{- if $isClosed }}closed{{ else if $recorded }}open{{ end -}}
 {{- end }}
 
 {{- define "quorate.hasPolicy" -}}
@@ -125,13 +152,23 @@ both Secrets have the same ca.crt, so any client's certificate opens the peer po
 {{- define "quorate.accessNotes" -}}
 {{- $v := .Values -}}
 {{- $enforcesLogin := include "quorate.enforcesLogin" . -}}
+{{- $mayAsk := and (or .Release.IsInstall (include "quorate.hasPolicy" .)) (ne (toString $v.networkPolicy.enabled) "false") -}}
+{{- $others := "" -}}
+{{- if $mayAsk }}{{ $others = include "quorate.otherPolicies" . }}{{ end -}}
 {{- if include "quorate.hasPolicy" . }}
 
 The NetworkPolicy {{ include "quorate.policyName" . }} lets only members{{ if $v.networkPolicy.peersFrom }} and networkPolicy.peersFrom{{ end }} reach the peer port, if your network plugin enforces policies.
-{{- if or $v.networkPolicy.clientsFrom (not $enforcesLogin) }} Clients must run in the namespace {{ .Release.Namespace }}, or be listed in networkPolicy.clientsFrom{{ if ne $v.service.type "ClusterIP" }}, even those that come through the {{ $v.service.type }}{{ end }}.{{ end }}
+{{- if or $v.networkPolicy.clientsFrom (not $enforcesLogin) }} Clients must run in the namespace {{ .Release.Namespace }}, or be listed in networkPolicy.clientsFrom{{ if ne $v.service.type "ClusterIP" }}, even those that come through the {{ $v.service.type }}{{ end }}.{{ end }} Policies add up, so if you have a stricter one, set networkPolicy.enabled=false.
+{{- with $others }}
+
+WARNING: This policy admits pods that {{ . }} may not.
+{{- end }}
+{{- else if $others }}
+
+The chart adds no NetworkPolicy, because that would widen yours: {{ $others }}. Let the members and the chart's Jobs reach port 2379, only the members port 2380, and your monitoring port 2381.
 {{- else }}
 
-WARNING: The chart does not limit who reaches the ports. To close them, upgrade with networkPolicy.enabled=true. First list members outside this release in networkPolicy.peersFrom{{ if not $enforcesLogin }}, and clients outside the namespace {{ .Release.Namespace }} in networkPolicy.clientsFrom{{ end }}.
+WARNING: The chart does not limit who reaches the ports. Unless a policy of yours closes them, upgrade with networkPolicy.enabled=true. First list members outside this release in networkPolicy.peersFrom{{ if not $enforcesLogin }}, and clients outside the namespace {{ .Release.Namespace }} in networkPolicy.clientsFrom{{ end }}.
 {{- end }}
 {{- if or $v.tls.custom.clients $v.tls.custom.peers }}
 

@@ -2,6 +2,7 @@
 // than browsers always do.
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { parseUrls } from '../base/addresses/urls.js';
 import { checkedByProxyHeader, pageCheck } from './web-pages.js';
 
 type Headers = Record<string, string>;
@@ -48,6 +49,14 @@ const foreign: Record<string, Case> = {
 };
 for (const [name, request] of Object.entries(foreign))
   test(`rejects another site: ${name}`, () => match(check(request) ?? '', /belongs to another site.*--cors/));
+
+test('the origin that a rejection advises is one that --cors accepts, and admits the page', () => {
+  for (const origin of ['https://a.example', 'http://a.example', 'http://a.example:81', 'https://[fd00::1]', 'null']) {
+    const [, listed, all] = /add (\S+) to --cors|--cors=(\*)/.exec(check(from(origin)) ?? '') ?? [];
+    equal(listed === undefined ? all === '*' : parseUrls(listed).ok, true, origin);
+    equal(check({ ...from(origin), cors: [listed ?? '*'] }), undefined, origin);
+  }
+});
 
 test('another site may link to a response, but not embed it', () => {
   const as = (dest: string) =>

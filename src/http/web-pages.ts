@@ -126,8 +126,15 @@ const withoutScheme = (url: string) => url.replace(/^[a-z]+:\/\//, '');
 export const hostNameOf = (url: string): string =>
   (splitHostPort(withoutScheme(url))?.host ?? withoutScheme(url)).toLowerCase();
 
-const foreignPageError = (origin: string): string =>
-  `the page ${origin} belongs to another site. To allow it, name its origin in --cors`;
+function foreignPageError(origin: string): string {
+  const [, scheme, host = ''] = /^(https?):\/\/(.+)$/.exec(origin) ?? [];
+  const port = splitHostPort(host) === undefined ? `:${scheme === 'https' ? 443 : 80}` : '';
+  const advice =
+    scheme === undefined
+      ? 'Such an origin cannot be listed: enable users, or allow all pages with --cors=*'
+      : `To allow it, add ${origin}${port} to --cors`;
+  return `the page ${origin} belongs to another site. ${advice}`;
+}
 
 const unknownHostError = (host: string): string =>
   `${hostNameOf(host)} is not a known host name of this cluster, so a web page could be using it (DNS rebinding). ` +

@@ -2,6 +2,7 @@
 import { match } from 'node:assert/strict';
 import { resolve } from 'node:path';
 import { test } from 'node:test';
+import { NotAuthorized } from '../../host/bootstrap/replacement/admin-client.js';
 import { startAdvice } from './start-advice.js';
 
 const adviceOn = (error: string) => startAdvice(error, '/data');
@@ -26,6 +27,7 @@ test('a port or a certificate that is denied is not blamed on the data directory
 
 test('a lost disk leads to a replacement, and an unknown cause to the manual', () => {
   match(adviceOn('member 8e9e05c52164694d has already been bootstrapped'), /--replace-lost-member/);
+  match(adviceOn(new NotAuthorized('permission denied').message), /use v2's root/);
   match(adviceOn('something else'), /recovery\.md/);
 });
 

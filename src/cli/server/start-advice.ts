@@ -53,6 +53,10 @@ const adviceRules = (dataDir: string): readonly (readonly [cause: RegExp, whatTo
     /incompatible with current running cluster/,
     'start a version that matches the cluster, while the other members are running; see docs/how-to/upgrades.md',
   ],
+  [
+    /not authorized to change the cluster membership/,
+    "set those flags, and start again; if only the v2 API has users, use v2's root; see docs/how-to/auth.md",
+  ],
   [/permanently removed/, `move the data directory aside, and add the member again; see ${troubleshooting}`],
   [
     /^--replica cannot found/,

@@ -87,8 +87,8 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
 function reportWaiting({ allowsAbsent }: FirstStart, pending: readonly string[], log: Logger): void {
   const option =
     allowsAbsent === true
-      ? ''
-      : ` If this member has never run, --allow-absent-members lets it start with a majority, but ${absentRisk}.`;
+      ? ' --allow-absent-members needs a majority, and omits no peer that has data and calls this member: check that this member can reach its peers.'
+      : ` If this member has never run, --allow-absent-members (or the same setting in its configuration file or options) lets it start with a majority, but ${absentRisk}.`;
   log.warn('this member has no data; waiting for peers to confirm whether it has run before', {
     'waiting-for': pending,
     'what-to-do': `start the other members, and check --data-dir.${option} If data is lost, see docs/how-to/recovery.md`,

@@ -108,7 +108,7 @@ function reportWaiting(start: StoredStart, pending: readonly string[], { log, po
     {
       'waiting-for': pending,
       'what-to-do':
-        'check --data-dir and the volume that is mounted there, and start the other members. If this is the right data, take them out of --initial-cluster, or start with --allow-absent-members',
+        'check --data-dir and the volume that is mounted there, and start the other members. If this is the right data, take them out of --initial-cluster, or start with --allow-absent-members. If it is left from a trial run, empty it to join them',
     },
   );
 }
@@ -129,7 +129,7 @@ function explain({ name, peerUrls }: Member, report: PeerReport | undefined): st
     restored: 'it was restored from another backup, or with other flags',
     empty: 'it has no data',
   };
-  return `${name} (${peerUrls.join(', ')}): ${report === undefined ? 'no response' : reasons[report.kind]}`;
+  return `${name} (${peerUrls.join(', ')}): ${report === undefined ? 'no response, or it waits too' : reasons[report.kind]}`;
 }
 
 function apartError(missing: readonly Member[]): Unservable {

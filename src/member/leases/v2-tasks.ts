@@ -92,7 +92,8 @@ export class V2Tasks {
     log.warn(
       'only the v2 API has authentication, so any client can use the v3 API, and fill the quota that both share',
       {
-        'what-to-do': 'enable v3 authentication too; see docs/how-to/auth.md',
+        'what-to-do':
+          "enable v3 authentication too; until then, snapshots and membership changes through v3 need v2's root: give backup jobs --user root; see docs/how-to/auth.md",
       },
     );
   }

@@ -23,7 +23,7 @@ import { inSession, type Session } from '../session.js';
 import { Claim } from './claim.js';
 import { rejectFeedback } from './feedback.js';
 import { Mirror } from './mirror.js';
-import { prepareStart } from './start.js';
+import { prepareStart, sharedIdAdvice } from './start.js';
 
 const reportIntervalMs = 30_000;
 /** How long a mirror that ends waits for its last checkpoint. Without it, the next start only reads more history. */
@@ -80,7 +80,8 @@ async function runMirror(session: Session, endpoint: string, { source, target, g
   const targetPrefix = keepsPrefix ? prefix : argumentBytes(session.text('dest-prefix'));
   const mirror = new Mirror(session, { source, target, prefix, targetPrefix });
   const clusterIds = await rejectFeedback(mirror.route);
-  const onWait = () => session.output.err('Warning: waiting for another run of this mirror to stop.\n');
+  const onWait = () =>
+    session.output.err(`Warning: waiting for another run of this mirror to stop. ${sharedIdAdvice}\n`);
   const claim = clusterIds && new Claim(mirror.route, clusterIds, { source, target }, onWait);
   const finish = async () => {
     const steps = Promise.all([mirror.saveProgress(), claim?.release()]);

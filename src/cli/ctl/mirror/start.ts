@@ -28,6 +28,10 @@ export interface Start {
 
 const listedKeysMax = 1000;
 
+/** Clusters with the same peer URLs and token have one ID, so their mirrors cannot be told apart. */
+export const sharedIdAdvice =
+  'If another source with the same cluster ID is mirrored there, give each one its own --dest-prefix.';
+
 const failureTexts: Readonly<Record<StartFailure, string>> = {
   noCheckpoint: 'the destination seems to have been mirrored before, but there is no checkpoint',
   compacted: "the source has compacted the checkpoint's revision",
@@ -95,7 +99,8 @@ function explain(reason: StartFailure, route: Route, { surplus, firstRevision }:
     return `cannot resume, because ${failureTexts[reason]}\nTo start over with a full copy, leave out --rev.`;
   const isUnreadable = reason === 'noCheckpoint' && surplus === undefined;
   const why = isUnreadable ? 'there is no checkpoint, and the destination may not be read' : failureTexts[reason];
-  const cause = `cannot tell which keys the source has deleted, because ${why}`;
+  const hint = reason === 'sourceRestored' ? `\n${sharedIdAdvice}` : '';
+  const cause = `cannot tell which keys the source has deleted, because ${why}${hint}`;
   if (surplus === undefined)
     return `${cause}\nTo start over, delete any mirrored keys at the destination, and pass --start-over once.`;
   const listed = [...surplus].slice(0, listedKeysMax).map((name) => visibleText(destinationKey(route, keyOf(name))));

@@ -351,7 +351,10 @@ export class Decompressor {
   }
 }
 
-/** Rounds `length` up to whole steps, which saves the unpredictable branches of a remainder. */
+/**
+ * Copies `length` bytes, rounded up to a multiple of `stepBytes`, which saves the unpredictable branches of a remainder.
+ * The source and the target must both have room for the extra bytes.
+ */
 function copySteps(source: DataView, from: number, target: DataView, to: number, length: number): void {
   for (let i = 0; i < length; i += stepBytes) {
     target.setInt32(to + i, source.getInt32(from + i, true), true);

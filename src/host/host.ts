@@ -80,6 +80,7 @@ export async function startHost(options: HostOptions, log: Logger): Promise<Host
     });
     await host.started;
     // The log now names the members. `ready` also resolves if the member is stopped first.
+    // A failed removal is harmless, because only a member without data reads the record.
     host.ready.then(() => host.isStopping || planRecordOf(options)?.remove()).catch(() => {});
     return host;
   } catch (cause) {

@@ -16,7 +16,7 @@ import { RevisionSet } from './revision-set.js';
 import { isAnyAlive, packed, scanKeys, scanRecords, scanValues } from './sliced-scans.js';
 import type { RevisionError, Store } from './store.js';
 
-/** Fixed cost of visiting one row (index lookup and iteration). Budgets in this file are in bytes. */
+/** Fixed cost of visiting one row or key. Budgets in this file are in bytes. */
 const visitCostBytes = 1000;
 
 /**

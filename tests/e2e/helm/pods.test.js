@@ -226,6 +226,37 @@ test("ports: the chart's policy does not widen one that already selects the pods
   }
 });
 
+for (const [isolated, other] of [
+  ['quorate', 'quorate-replica'],
+  ['quorate-replica', 'quorate'],
+])
+  test(`ports: a policy that selects only the pods of ${isolated} does not leave the others open`, async (t) => {
+    const file = join(tempDir(t), 'policy.json');
+    const spec = { podSelector: { matchLabels: { app: isolated } } };
+    writeFileSync(
+      file,
+      JSON.stringify({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { name: 'mine' }, spec }),
+    );
+    for (const fromStart of [true, false]) {
+      const { kubectl, apply } = await releaseIn(`only-${isolated}-${fromStart}`);
+      const policies = () => kubectl('get', 'networkpolicy', '--output=jsonpath={.items[*].metadata.name}');
+      await kubectl('create', '--filename', file);
+      if (!fromStart) await apply(chart);
+      for (let i = 0; i < 2; i++) {
+        const notes = await apply(chart, '--set=readReplicas.enabled=true');
+        equal(await policies(), `mine ${other}-ports`);
+        match(notes, new RegExp(`no NetworkPolicy for ${isolated}, because that would widen yours: mine`));
+        doesNotMatch(notes, /does not limit who reaches|admits pods that/);
+      }
+
+      // An upgrade closes no pods that have been open, but it says so.
+      await kubectl('delete', 'networkpolicy/mine');
+      const notes = await apply(chart, '--set=readReplicas.enabled=true');
+      match(notes, new RegExp(`does not limit who reaches the ports of ${isolated}\\. `));
+      equal(await policies(), `${other}-ports`);
+    }
+  });
+
 test('ports: a new cluster stays closed until the values open it, and no policy outlives its release', async (t) => {
   const { helm, apply, isClosed } = await releaseIn('born-closed');
   const uninstall = async () => {

@@ -6,7 +6,8 @@ Who may reach the ports.
    because any other may have clients or members that the chart does not know of.
 3. A cluster counts as new only if the API server confirms it. Argo CD and `helm template` render each upgrade as an
    installation, and cannot ask.
-4. Policies add up, so the chart adds none by itself to pods that another policy already isolates.
+4. Policies add up, so the chart adds none by itself to pods that another policy already isolates. The voters and the
+   read replicas are two sets of pods, and each is decided on its own.
 */}}
 
 {{/* Whether `lookup` reaches no API server. A list is never empty otherwise, even before its namespace exists. */}}
@@ -54,17 +55,14 @@ true
 {{ include "quorate.name" . }}-ports
 {{- end }}
 
-{{/* The names of the other policies that limit who reaches these pods. */}}
+{{/* The names of the other policies that limit who reaches this set of pods. */}}
 {{- define "quorate.otherPolicies" -}}
 {{- $names := list -}}
-{{- $policies := (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
-{{- $sets := prepend .replicaSets . -}}
-{{- $own := list -}}
-{{- range $sets }}{{ $own = append $own (include "quorate.policyName" .) }}{{ end -}}
-{{- range $policy := $policies }}{{ range $sets -}}
+{{- $own := include "quorate.policyName" . -}}
 {{- $labels := merge (include "quorate.labels" . | fromYaml) .Values.podLabels -}}
+{{- range $policy := (lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace "").items -}}
 {{- $selector := $policy.spec.podSelector | default dict -}}
-{{- $applies := and (has "Ingress" $policy.spec.policyTypes) (not (has $policy.metadata.name $own)) -}}
+{{- $applies := and (has "Ingress" $policy.spec.policyTypes) (ne $policy.metadata.name $own) -}}
 {{- range $key, $value := $selector.matchLabels -}}
 {{- if not (and (hasKey $labels $key) (eq (toString (get $labels $key)) $value)) }}{{ $applies = false }}{{ end -}}
 {{- end -}}
@@ -73,8 +71,12 @@ true
 {{- if ne $isFound (has .operator (list "In" "Exists")) }}{{ $applies = false }}{{ end -}}
 {{- end -}}
 {{- if $applies }}{{ $names = append $names $policy.metadata.name }}{{ end -}}
-{{- end }}{{ end -}}
-{{- uniq $names | join ", " -}}
+{{- end -}}
+{{- join ", " $names -}}
+{{- end }}
+
+{{- define "quorate.policyExists" -}}
+{{- if lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .) }}true{{ end -}}
 {{- end }}
 
 {{/* The name includes the release, because Helm refuses to adopt what another release has left behind. */}}
@@ -83,25 +85,41 @@ true
 {{- end }}
 
 {{/*
-What networkPolicy.enabled=auto means for this release: "closed" from the installation of a new cluster until the policy
-is first turned off, and then "open". Empty if the release never installed a new cluster. A ConfigMap records it.
+What networkPolicy.enabled=auto means for this release: "closed" from the installation of a new cluster until no policy
+protects it, and then "open". Empty if the release never installed a new cluster. A ConfigMap records it.
 */}}
 {{- define "quorate.defaultPorts" -}}
 {{- $recorded := dig "data" "default" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "quorate.portsRecordName" .)) -}}
 {{- $isClosed := false -}}
 {{- if eq (toString .Values.networkPolicy.enabled) "false" -}}
 {{- else if and (eq $recorded "closed") (not (or .Values.takeover.podTemplate .Release.IsInstall)) -}}
-{{- /* An upgrade adds no policy that is missing, as it is after a return to an older chart. */ -}}
-{{- $isClosed = lookup "networking.k8s.io/v1" "NetworkPolicy" .Release.Namespace (include "quorate.policyName" .) -}}
+{{- /* A return to an older chart removes the policies, but leaves the record. */ -}}
+{{- range prepend .replicaSets . -}}
+{{- if or (include "quorate.policyExists" .) (include "quorate.otherPolicies" .) }}{{ $isClosed = true }}{{ end -}}
+{{- end -}}
 {{- else if or (and (eq $recorded "closed") (not .Values.takeover.podTemplate)) (include "quorate.isNew" .) -}}
-{{- $isClosed = not (include "quorate.otherPolicies" .) -}}
+{{- $isClosed = true -}}
 {{- end -}}
 {{- if $isClosed }}closed{{ else if $recorded }}open{{ end -}}
 {{- end }}
 
-{{- define "quorate.hasPolicy" -}}
+{{/* The names of the policies that this release has, separated by spaces. */}}
+{{- define "quorate.policies" -}}
 {{- $own := .Values.networkPolicy -}}
-{{- if or (eq (toString $own.enabled) "true") $own.clientsFrom $own.peersFrom (eq (include "quorate.defaultPorts" .) "closed") }}true{{ end -}}
+{{- $isRequested := or (eq (toString $own.enabled) "true") $own.clientsFrom $own.peersFrom -}}
+{{- $isClosed := eq (include "quorate.defaultPorts" .) "closed" -}}
+{{- $names := list -}}
+{{- range prepend .replicaSets . -}}
+{{- $hasOne := $isRequested -}}
+{{- if and $isClosed (not $isRequested) -}}
+{{- /* An upgrade keeps a policy, and adds one only to pods that do not exist yet. */ -}}
+{{- $isKept := and .Release.IsUpgrade (include "quorate.policyExists" .) -}}
+{{- $isRunning := and .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "quorate.name" .)) -}}
+{{- $hasOne = or $isKept (not (or $isRunning (include "quorate.otherPolicies" .))) -}}
+{{- end -}}
+{{- if $hasOne }}{{ $names = append $names (include "quorate.policyName" .) }}{{ end -}}
+{{- end -}}
+{{- join " " $names -}}
 {{- end }}
 
 {{/* Says why a user's certificate would be accepted at the peer port, and what to do. Empty if it would not. */}}
@@ -142,7 +160,7 @@ both Secrets have the same ca.crt, so any client's certificate opens the peer po
 {{- define "quorate.offlineWarning" -}}
 {{- if and .Release.IsInstall (not .Values.takeover.podTemplate) (include "quorate.isOffline" .) -}}
 {{- $warnings := list (include "quorate.peerCertificateError" .) -}}
-{{- if not (or (include "quorate.hasPolicy" .) (eq (toString .Values.networkPolicy.enabled) "false")) -}}
+{{- if not (or (include "quorate.policies" .) (eq (toString .Values.networkPolicy.enabled) "false")) -}}
 {{- $warnings = prepend $warnings "every pod reaches the ports, because the chart cannot see whether this cluster is new: set networkPolicy.enabled to true or false" -}}
 {{- end -}}
 {{- compact $warnings | join "; " -}}
@@ -152,23 +170,30 @@ both Secrets have the same ca.crt, so any client's certificate opens the peer po
 {{- define "quorate.accessNotes" -}}
 {{- $v := .Values -}}
 {{- $enforcesLogin := include "quorate.enforcesLogin" . -}}
-{{- $mayAsk := and (or .Release.IsInstall (include "quorate.hasPolicy" .)) (ne (toString $v.networkPolicy.enabled) "false") -}}
-{{- $others := "" -}}
-{{- if $mayAsk }}{{ $others = include "quorate.otherPolicies" . }}{{ end -}}
-{{- if include "quorate.hasPolicy" . }}
+{{- $policies := include "quorate.policies" . | splitList " " | compact -}}
+{{- $mayAsk := and (or .Release.IsInstall $policies (eq (include "quorate.defaultPorts" .) "closed")) (ne (toString $v.networkPolicy.enabled) "false") -}}
+{{- if $policies }}
 
-The NetworkPolicy {{ include "quorate.policyName" . }} lets only members{{ if $v.networkPolicy.peersFrom }} and networkPolicy.peersFrom{{ end }} reach the peer port, if your network plugin enforces policies.
+A NetworkPolicy ({{ join ", " $policies }}) lets only members{{ if $v.networkPolicy.peersFrom }} and networkPolicy.peersFrom{{ end }} reach the peer port, if your network plugin enforces policies.
 {{- if or $v.networkPolicy.clientsFrom (not $enforcesLogin) }} Clients must run in the namespace {{ .Release.Namespace }}, or be listed in networkPolicy.clientsFrom{{ if ne $v.service.type "ClusterIP" }}, even those that come through the {{ $v.service.type }}{{ end }}.{{ end }} Policies add up, so if you have a stricter one, set networkPolicy.enabled=false.
-{{- with $others }}
-
-WARNING: This policy admits pods that {{ . }} may not.
 {{- end }}
+{{- $open := list }}
+{{- range prepend .replicaSets . }}
+{{- $others := "" }}
+{{- if $mayAsk }}{{ $others = include "quorate.otherPolicies" . }}{{ end }}
+{{- $hasOne := has (include "quorate.policyName" .) $policies }}
+{{- if and $hasOne $others }}
+
+WARNING: {{ include "quorate.policyName" . }} admits pods that {{ $others }} may not.
 {{- else if $others }}
 
-The chart adds no NetworkPolicy, because that would widen yours: {{ $others }}. Let the members and the chart's Jobs reach port 2379, only the members port 2380, and your monitoring port 2381.
-{{- else }}
+The chart adds no NetworkPolicy for {{ include "quorate.name" . }}, because that would widen yours: {{ $others }}. Let the members and the chart's Jobs reach port 2379, only the members port 2380, and your monitoring port 2381.
+{{- else if not $hasOne }}{{ $open = append $open (include "quorate.name" .) }}
+{{- end }}
+{{- end }}
+{{- if $open }}
 
-WARNING: The chart does not limit who reaches the ports. Unless a policy of yours closes them, upgrade with networkPolicy.enabled=true. First list members outside this release in networkPolicy.peersFrom{{ if not $enforcesLogin }}, and clients outside the namespace {{ .Release.Namespace }} in networkPolicy.clientsFrom{{ end }}.
+WARNING: The chart does not limit who reaches the ports of {{ join " and " $open }}. Unless a policy of yours closes them, upgrade with networkPolicy.enabled=true. First list members outside this release in networkPolicy.peersFrom{{ if not $enforcesLogin }}, and clients outside the namespace {{ .Release.Namespace }} in networkPolicy.clientsFrom{{ end }}.
 {{- end }}
 {{- if or $v.tls.custom.clients $v.tls.custom.peers }}
 

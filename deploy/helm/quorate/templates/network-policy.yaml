@@ -3,7 +3,8 @@
 {{- $sets := prepend .replicaSets . -}}
 {{- $default := include "quorate.defaultPorts" . -}}
 {{- $enabledAuth := include "quorate.enabledAuth" . -}}
-{{- if or $default (and $enabledAuth (include "quorate.hasPolicy" .)) }}
+{{- $policies := include "quorate.policies" . -}}
+{{- if or $default (and $enabledAuth $policies) }}
 # This outlives the release, as the volumes do, so that a restore or a reinstallation neither opens a closed cluster, nor
 # shuts out clients that log in.
 apiVersion: v1
@@ -17,8 +18,8 @@ data:
   default: {{ quote $default }}
   auth: {{ quote $enabledAuth }}
 {{- end }}
-{{- if include "quorate.hasPolicy" . }}
 {{- range $sets }}
+{{- if has (include "quorate.policyName" .) (splitList " " $policies) }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -222,7 +222,7 @@ const plants = {
   },
   /** A member dates writes without comparing its clock with the others. */
   writesDatedByAnyClock({ assembled: { clockCheck } }) {
-    clockCheck.verify = (done) => done(true);
+    clockCheck.verify = clockCheck.verifyWithOne = (done) => done(true);
   },
   /** The end of a lease is recorded as a deletion by root. */
   expiryBlamedOnRoot({ assembled: { history } }) {

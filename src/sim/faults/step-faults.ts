@@ -191,8 +191,17 @@ export const stepFaults = {
   expiredLeaseRenewed: {
     profile: 'churn',
     violations: [/has expired and is renewed/],
-    plant({ assembled: { deadlines } }) {
-      deadlines.isExpired = () => false;
+    plant({ assembled: { deadlines, member } }) {
+      const [{ isExpired }, { findOutdated }] = [deadlines, member];
+      const never = () => false;
+      deadlines.isExpired = never;
+      // The check of revocations must still see the expiry, or no lease would ever end.
+      member.findOutdated = (queued) => {
+        deadlines.isExpired = isExpired;
+        const outdated = findOutdated(queued);
+        deadlines.isExpired = never;
+        return outdated;
+      };
     },
   },
 

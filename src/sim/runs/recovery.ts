@@ -67,13 +67,13 @@ export class Recovery {
           this.#cluster.workloadWaits().length === 0,
         'clients that have been answered, and members at rest',
       );
+    const endOfRefusals = 'the end of all refusals for space';
+    // This comes first, because a new read replica may need a lease before it serves.
+    await this.#until(() => this.#cluster.operator.reconcile() && !checker.model.hasSpaceAlarm, endOfRefusals);
     await awaitResponses();
     // Members measure their free space once a second, and then tell each other.
     const measuredMs = checker.mayLackSpace ? this.#cluster.nowMs + 2000 : 0;
-    await this.#until(
-      () => this.#cluster.nowMs >= measuredMs && !this.#lacksSpace(),
-      'the end of all refusals for space',
-    );
+    await this.#until(() => this.#cluster.nowMs >= measuredMs && !this.#lacksSpace(), endOfRefusals);
     await awaitResponses();
     await this.#probe();
     await awaitResponses();

@@ -143,9 +143,10 @@ test('three members form a cluster, a learner joins and is promoted, and the lea
   equal(await cluster.leader(), d);
 
   // etcd accepts any text as a URL here, and then all its members crash.
-
   const update = [MemberUpdateRequestSchema, MemberUpdateResponseSchema] as const;
-  await call(a, 'Cluster/MemberUpdate', update, { ID: id, peerURLs: ['no url at all', 'http://[::1'] });
+  await rejects(call(a, 'Cluster/MemberUpdate', update, { ID: id, peerURLs: ['no url at all', 'http://[::1'] }), {
+    message: 'etcdserver: given member URLs are invalid',
+  });
   await put(b, 'after');
   await call(a, 'Cluster/MemberUpdate', update, { ID: id, peerURLs: adding.peerURLs });
 

@@ -97,6 +97,16 @@ export const differences = [
     tests: ['TestReleaseUpgrade', 'TestClusterUpgradeAfterPromotingMembers'],
   },
   { documented: 'The options of etcd 3.4 to 3.6', tests: ['TestV2DeprecationNotYet'] },
+  {
+    documented: 'an empty new password',
+    tests: [
+      'NoTLS',
+      'PeerTLS_and_ClientTLS',
+      'PeerAutoTLS_and_ClientAutoTLS',
+      'MinorityLastVersion',
+      'QuorumLastVersion',
+    ].map((cluster) => `TestUserAdd_Simple/${cluster}/no_password_without_noPassword_set`),
+  },
   { documented: '`GODEBUG` has no effect', tests: ['TestAuthority'] },
   { documented: 'Members lack `go_*`', tests: ['TestNoMetricsMissing'] },
   {

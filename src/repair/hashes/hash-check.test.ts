@@ -194,9 +194,15 @@ test('a learner repairs itself, and accuses nobody', () => {
 test('a voter that is away may still decide a split', () => {
   const { others, pass } = clusterOf(8, 8);
   others[1].isConnected = false;
-  deepEqual(pass(600), nothing);
+  deepEqual(pass(200), nothing);
   others[1].isConnected = true;
   deepEqual(pass(65), { repairs: 1, alarms: [] });
+});
+
+test('a split raises the alarm after a few minutes, even if a voter stays away', () => {
+  const { others, pass } = clusterOf(8, 8);
+  others[1].isConnected = false;
+  deepEqual(pass(300), { repairs: 0, alarms: [0n] });
 });
 
 test('hashes of other compactions, of an empty store, or of a single moment prove nothing', () => {
@@ -300,7 +306,10 @@ test('a member that only lags is never taken for one that differs', () => {
   // Only the one that does not lag has made the further revisions so far.
   Object.assign(others[0], { revision: 120, lags: false, status: 404 });
   others[1].revision = store.revision;
-  deepEqual(pass(600), nothing);
+  deepEqual(pass(180), nothing);
+  // Those two do differ, but the one that lags cannot tell which of them is right.
+  const { repairs, alarms } = pass(420);
+  deepEqual({ repairs, named: new Set(alarms) }, { repairs: 0, named: new Set([0n]) });
 });
 
 test('another revision at one applied index brings a full comparison forward, but only once for each that is due', () => {

@@ -3,7 +3,10 @@
  *
  *     this member differs from a majority      it rebuilds itself; if it cannot, CORRUPT names it
  *     another one does                         it is asked to check itself; if it does not do that, CORRUPT names it
- *     no majority, or only one with copies     once all voters have responded, CORRUPT names member 0, as in etcd
+ *     no majority, or only one with copies     CORRUPT names member 0, as in etcd
+ *
+ * A voter that does not respond may still decide a split, so the alarm waits for it. It waits only for a limited time:
+ * one member serves wrong data meanwhile, and the absent voter's own repair may be waiting for the split to end.
  */
 
 import type { AlarmStore } from '../../apply/alarm-store.js';
@@ -29,7 +32,7 @@ const selfCheckRequest = {
   body: noBytes,
   timeoutMs: 10_000,
 } as const;
-/** After this many requests and this much time, a member that still differs is assumed not to repair itself. */
+/** After this many mismatches and this much time, a member is assumed not to repair itself. */
 const selfRepairLimit = { times: 3, ms: 60_000 };
 
 export type Mismatch = Exclude<HashComparison, { kind: 'unknown' }>;
@@ -45,8 +48,8 @@ interface MismatchHandlerDeps {
 
 export class MismatchHandler {
   readonly #deps: MismatchHandlerDeps;
-  /** How often, and since when, each differing member was asked to check itself. */
-  readonly #checkRequests = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
+  /** How often, and since when, a repair of each member was expected. `noMember` stands for a split. */
+  readonly #expectedRepairs = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
 
   constructor(deps: MismatchHandlerDeps) {
     this.#deps = deps;
@@ -59,8 +62,8 @@ export class MismatchHandler {
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
     if (result.kind === 'split') {
       log.error('the data of members differs, and no majority agrees', fields);
-      // A voter that has not responded may still decide the split.
-      if (result.isFinal && mayAlarm) this.#raiseAlarm(noMember);
+      const isFinal = result.isFinal || this.#isRepairOverdue(noMember);
+      if (isFinal && mayAlarm) this.#raiseAlarm(noMember);
       return;
     }
     log.error('the data of members differs from the majority', { members: result.differing.map(idToHex), ...fields });
@@ -71,9 +74,9 @@ export class MismatchHandler {
     else if (mayAlarm) for (const id of result.differing) this.#requestSelfCheck(id);
   }
 
-  /** Forgets the requests to members that no longer differ, so that a later mismatch gets the full time for a repair. */
+  /** Forgets the members that no longer differ, so that a later mismatch gets the full time for a repair. */
   forgetAllBut(differing: readonly MemberId[]): void {
-    for (const id of this.#checkRequests.keys()) if (!differing.includes(id)) this.#checkRequests.delete(id);
+    for (const id of this.#expectedRepairs.keys()) if (!differing.includes(id)) this.#expectedRepairs.delete(id);
   }
 
   /**
@@ -81,13 +84,18 @@ export class MismatchHandler {
    * are off (409). A timeout raises no alarm, because the member may have halted for its repair already.
    */
   #requestSelfCheck(id: MemberId): void {
-    const nowMs = this.#deps.member.nowMs();
-    const { times = 0, sinceMs = nowMs } = this.#checkRequests.get(id) ?? {};
-    this.#checkRequests.set(id, { times: times + 1, sinceMs });
-    if (times >= selfRepairLimit.times && nowMs - sinceMs >= selfRepairLimit.ms) this.#raiseAlarm(id);
+    if (this.#isRepairOverdue(id)) this.#raiseAlarm(id);
     this.#deps.peers.request(id, selfCheckRequest, (response) => {
       if (response?.status === 404 || response?.status === 409) this.#raiseAlarm(id);
     });
+  }
+
+  /** Counts one more mismatch that a repair should have ended, and returns whether `selfRepairLimit` is exceeded. */
+  #isRepairOverdue(id: MemberId): boolean {
+    const nowMs = this.#deps.member.nowMs();
+    const { times = 0, sinceMs = nowMs } = this.#expectedRepairs.get(id) ?? {};
+    this.#expectedRepairs.set(id, { times: times + 1, sinceMs });
+    return times >= selfRepairLimit.times && nowMs - sinceMs >= selfRepairLimit.ms;
   }
 
   #raiseAlarm(id: MemberId): void {

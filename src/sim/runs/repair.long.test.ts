@@ -15,6 +15,9 @@ test('clusters keep their rules while disks are damaged, and recover', async () 
   checkTotals(totals, { repaired: 15, damagedValues: 10, damagedLogs: 10, damagedDuringRepair: 3, damagedTwo: 1 });
 });
 
+test('the alarm is raised when two voters differ, and the repair of the third waits for a trusted leader', () =>
+  simulateDamage(612057253, noRepairTotals(), { ms: runMs }));
+
 for (const fault of repairFaults) {
   test(`the checker sees the planted fault: ${fault}`, async () =>
     ok((await seedThatShows(fault, 60, runMs)) !== undefined));

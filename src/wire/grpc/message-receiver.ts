@@ -34,6 +34,9 @@ export class MessageStream extends Stream {
 /** With `acceptsParts`, a message is delivered in parts if more than this many bytes of it have yet to arrive, or if it exceeds its window. */
 const missingBytesMax = 65_536;
 
+/** A client without a memory limit lends any amount. So a buffer exceeds this size only after it has been filled. */
+const unprovenBytesMax = 16 << 20;
+
 export interface ReceiverLimits {
   readonly messageBytesMax: number;
 }
@@ -142,9 +145,11 @@ export class MessageReceiver<S extends MessageStream> {
   #buffer(stream: S, bytes: Bytes, start: number, end: number): void {
     if (start === end) return;
     stream.inbox ??= new Inbox(this.pool);
+    const arrivedBytes = stream.inbox.length + end - start;
     // Thousands of streams may be waiting with their windows used up, so room beyond the window would add up.
-    const spareBytes = Math.min((this.growth - 1) * (stream.inbox.length + end - start), stream.receiveWindow);
-    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? Infinity : spareBytes);
+    const spareBytes = Math.min((this.growth - 1) * arrivedBytes, stream.receiveWindow);
+    const spareBytesOnLoan = arrivedBytes > unprovenBytesMax ? Infinity : unprovenBytesMax - arrivedBytes;
+    stream.inbox.add(bytes, start, end, stream.loanBytes > 0 ? spareBytesOnLoan : spareBytes);
     this.heldBytes += end - start;
   }
 

@@ -156,3 +156,14 @@ test('with any chunks, windows, pauses and messages, every message is delivered 
     equal(pipe.server.http2.sender.queuedBytes, 0);
   });
 });
+
+test('a client allocates at most 16 MiB for a message that is announced but does not arrive', () => {
+  const { pipe } = setUp();
+  const call = pipe.client.open(head(chat), new Record());
+  pipe.settle();
+  // The prefix announces 1 GiB.
+  pipe.client.data(call, Uint8Array.of(0, 64, 0, 0, 0), 0, 5, false);
+  pipe.client.data(call, new Uint8Array(1000), 0, 1000, false);
+  ok(call.loanBytes > 0);
+  equal(call.inbox?.bytes.length, 16 << 20);
+});

@@ -5,7 +5,7 @@
  *     snapshots    S              S              S
  *     changes    |--|--|--|--|--|--|--|--|--|--|--|--|--|
  */
-import type { Span } from './coverage.js';
+import { mergeCoverage, type Span } from './coverage.js';
 import { catchDamage, Damage } from './errors.js';
 import type { HistoryPoint, StoredChanges, StoredFile } from './format/names.js';
 import type { ForeignFileListener, NamedChain, Repository } from './repository.js';
@@ -121,7 +121,27 @@ async function readSummary(repository: Repository, chain: NamedChain, onForeign?
     typeof found === 'string' && heads.length < newestFilesMax
       ? await readFirstCoverage(repository, await fromEarlier())
       : found;
-  return typeof coverage === 'string' ? { ...end, coverage: [], isCoverageUnread: true } : { ...end, coverage };
+  if (typeof coverage === 'string') return { ...end, coverage: [], isCoverageUnread: true };
+  return { ...end, coverage: await mergeCoverageOf(repository, concurrentFiles(heads), coverage) };
+}
+
+/**
+ * Returns the files that another uploader stored while the newest file with times was being uploaded. That file's
+ * sequence number is above all that its writer has seen, so it cannot have their coverage.
+ */
+function concurrentFiles(heads: readonly StoredChanges[]): StoredChanges[] {
+  const [newest, ...older] = heads.filter(({ sequence }) => sequence > 0);
+  return older.filter(({ sequence }) => newest !== undefined && sequence >= newest.sequence);
+}
+
+/** Adds the coverage of those `files` that can be read to `own`. */
+export async function mergeCoverageOf(repository: Repository, files: readonly StoredChanges[], own: readonly Span[]) {
+  let coverage = own;
+  for (const file of files) {
+    const theirs = await readFirstCoverage(repository, [file]);
+    if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
+  }
+  return coverage;
 }
 
 /** Returns the last few files, newest first. Also adds every listed file to `run`. */

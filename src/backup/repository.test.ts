@@ -4,10 +4,11 @@ import { deepEqual, equal, fail, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import { readChain } from './chain.js';
 import { catchDamage, Damage, Missing } from './errors.js';
 import { chainFiles, MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
 import { EncryptionKey } from './format/encryption.js';
-import { databaseBytesOf } from './format/names.js';
+import { databaseBytesOf, noAnchor } from './format/names.js';
 import { Repository } from './repository.js';
 import { wholeOf } from './store/object-store.js';
 
@@ -80,3 +81,15 @@ for (const used of [undefined, key]) {
     await rejects(read, Missing);
   });
 }
+
+test("a chain's coverage includes a file that was stored while the newest one was being uploaded", async () => {
+  const repository = new Repository(new MemoryStore(), undefined);
+  const name = await putChain(repository, 'S1 2-3');
+  const at = (index: number) => ({ index, revision: index, timeMs: index * 1000 });
+  const span = (from: number, to: number) => ({ from: at(from), to: at(to), shortGaps: 0 });
+  const changes = { settings: someSettings, entries: [], marks: [] };
+  const file = (index: number) => ({ ...at(index), first: 4, anchor: noAnchor, sequence: 2 });
+  await repository.putChanges(name, file(5), changes, [span(1, 5)]);
+  await repository.putChanges(name, file(8), changes, [span(1, 3), span(7, 8)]);
+  deepEqual((await readChain(repository, name)).coverage, [span(1, 5), span(7, 8)]);
+});

@@ -2,11 +2,11 @@
  * Checks what other writers have stored in a chain, before this member adds to it.
  *
  * - Another uploader of this cluster may have recorded times while this one was hung, or while both were writing.
- *   Readers use only the newest file's coverage, so it must include them.
+ *   Readers rely on the newest file's coverage, so it must include them.
  * - A copy of this cluster may have continued the chain, between any two uploads.
  */
-import { forkText, newestFiles, readFirstCoverage } from '../chain.js';
-import { mergeCoverage, type Span } from '../coverage.js';
+import { forkText, mergeCoverageOf, newestFiles } from '../chain.js';
+import type { Span } from '../coverage.js';
 import { Fork } from '../errors.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
 import type { NamedChain } from '../repository.js';
@@ -45,13 +45,11 @@ export class OtherWriters {
 
   /** Merges other uploaders' coverage into `own`, or throws `Fork`. */
   async merge(chain: NamedChain, own: readonly Span[]): Promise<readonly Span[]> {
-    let coverage = own;
     const files = await newestFiles(this.#unknownFiles(chain));
     const comparison = await compareWithLog(this.#deps, files);
     if (comparison === 'diverged') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
+    const coverage = await mergeCoverageOf(this.#deps.repository, files, own);
     for (const file of files) {
-      const theirs = await readFirstCoverage(this.#deps.repository, [file]);
-      if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
       this.sequence = Math.max(this.sequence, file.sequence);
       // A `pending` file is ahead of our log, so it may still turn out to be a copy's. Check it again next time.
       if (comparison === 'accepted') this.#known.push(file);

@@ -44,6 +44,9 @@ test('one member with the flag backs up a cluster with a Go leader, and changes 
   const leader = await cluster.leader();
   if (leader !== go) await outputOf(ctlCommand(leader, 'move-leader', goId));
   await untilSaved(flagged);
+  // The leader proposes the cluster's version up to 4 s after it has reached all members.
+  const clusterVersion = async () => (await (await fetch(`${go.url}/version`)).json()).etcdcluster;
+  await waitFor("the cluster's version", async () => (await clusterVersion()) === '3.7.0');
   await putSome(go, 'a');
   // A linearizable read waits until this follower has applied the last put.
   await ctlJson(plain, 'get', 'a2');

@@ -255,7 +255,28 @@ func (s *sequence) txn(depth int) *pb.TxnRequest {
 			r.Success = append(r.Success, s.op(0, true))
 		}
 	}
+	keepNothingDeleted(r, nil)
 	return r
+}
+
+// keepNothingDeleted clears ignore_value and ignore_lease in the puts of keys that an earlier deletion "to the last
+// key" removes. etcd crashes if it applies such a put, so Quorate rejects the transaction before any other check.
+// It takes the start keys of the earlier deletions, and returns them with those of the transaction.
+func keepNothingDeleted(txn *pb.TxnRequest, before []string) (after []string) {
+	for _, branch := range [][]*pb.RequestOp{txn.Success, txn.Failure} {
+		starts := slices.Clone(before)
+		for _, op := range branch {
+			if nested := op.GetRequestTxn(); nested != nil {
+				starts = keepNothingDeleted(nested, starts)
+			} else if deletion := op.GetRequestDeleteRange(); string(deletion.GetRangeEnd()) == "\x00" {
+				starts = append(starts, string(deletion.Key))
+			} else if put := op.GetRequestPut(); put != nil && len(starts) > 0 && slices.Min(starts) <= string(put.Key) {
+				put.IgnoreValue, put.IgnoreLease = false, false
+			}
+		}
+		after = append(after, starts...)
+	}
+	return after
 }
 
 func (s *sequence) op(depth int, reads bool) *pb.RequestOp {

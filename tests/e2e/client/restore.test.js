@@ -84,7 +84,7 @@ for (const program of ['etcd', 'quorate']) {
       await waitFor('the second key', async () => (await etcd.count({ prefix: 'job/' })) === 2);
 
       relay.shut();
-      await restore(...more);
+      await restore(['--bump-revision=0', ...more]);
       // This has the same revision as `red` had.
       await member.connect(root).put('config/colour', 'green');
       await write(member.connect(root), writes);

@@ -165,8 +165,9 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
     if (value === undefined || value === null) return parsed(undefined);
     if (!isTable(value)) {
       const group = walked.join('.');
+      const owner = group.includes('transport-security') ? 'configYAML.configJSON' : 'configYAML.Config';
       return parseFailure(
-        `${unmarshalErrorPrefix} ${jsonKind(value)} into Go struct field .${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
+        `${unmarshalErrorPrefix} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
       );
     }
     value = getIgnoringCase(value, key);
@@ -181,12 +182,19 @@ type OptionInfo = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
 function valueError(option: OptionInfo, value: unknown, cause: FileError): FileError {
   const { fileKey: key = '', type } = option;
   if (type.textInFile && typeof value === 'string') return textError(option, cause);
-  const target =
-    Array.isArray(value) && type.goType.startsWith('[]')
-      ? `.${key}.${value.findIndex((item) => jsonKind(item) === cause.why)} of type ${type.goType.slice(2)}`
-      : `Go struct field .${key} of type ${type.goType}`;
-  const why = `${unmarshalErrorPrefix} ${cause.why} into ${target}`;
+  const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
+  const why = `${unmarshalErrorPrefix} ${cause.why} into Go struct field ${goStructPath(option)}.${key} of type ${goType}`;
   return { ok: false, why, hint: hintForFile(option.flag, type, value) };
+}
+
+/** Returns the path of the Go struct that holds the key, for error messages. */
+function goStructPath({ fileKey: key = '', flag, type }: OptionInfo): string {
+  const group = groupTypes[key.slice(0, Math.max(key.lastIndexOf('.'), 0))];
+  // Unlike the other URL lists, `listen-metrics-urls` is a field of etcd's main struct.
+  const isText = type.textInFile && flag !== 'listen-metrics-urls';
+  if (group === undefined) return isText ? 'configYAML.configJSON' : 'configYAML.Config';
+  const struct = group.replace(/^.*\./, '');
+  return `${struct}.${struct === 'securityConfig' ? 'configJSON' : 'Config'}`;
 }
 
 function textError({ flag }: OptionInfo, cause: FileError): FileError {

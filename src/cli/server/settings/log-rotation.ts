@@ -58,7 +58,7 @@ function findTypeMismatch(config: unknown): string | undefined {
     const type = Object.hasOwn(types, key) ? types[key as Key] : undefined;
     if (type === undefined || value === null || fits(value, type)) continue;
     const found = type === 'int' && typeof value === 'number' ? `number ${value}` : typeName(value);
-    return `${found} into Go struct field logRotationConfig.${key} of type ${type}`;
+    return `${found} into Go struct field logRotationConfig.Logger.${key} of type ${type}`;
   }
   return undefined;
 }

@@ -203,7 +203,7 @@ const flagCases: readonly (readonly [readonly string[], number, string])[] = [
   [
     ['--enable-log-rotation', '--log-outputs=/tmp/program/x.log', '--log-rotation-config-json={"maxsize":"a"}'],
     1,
-    'invalid log rotation config: json: cannot unmarshal string into Go struct field logRotationConfig.maxsize of type int',
+    'invalid log rotation config: json: cannot unmarshal string into Go struct field logRotationConfig.Logger.maxsize of type int',
   ],
   [
     ['--enable-distributed-tracing', '--distributed-tracing-sampling-rate=-1'],
@@ -257,37 +257,37 @@ const fileCases: readonly (readonly [string, number, string])[] = [
   [
     'name: 5\ngrpc-keepalive-timeout: soon\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field .grpc-keepalive-timeout of type time.Duration',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field configYAML.Config.grpc-keepalive-timeout of type time.Duration',
   ],
   [
     'heartbeat-interval: x\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field .heartbeat-interval of type uint',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field configYAML.Config.heartbeat-interval of type uint',
   ],
   [
     'Heartbeat-Interval: 0\nfoo: 1\nname: 123\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field .name of type string',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field configYAML.Config.name of type string',
   ],
   [
     'heartbeat-interval: -1\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number -1 into Go struct field .heartbeat-interval of type uint',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number -1 into Go struct field configYAML.Config.heartbeat-interval of type uint',
   ],
   [
     'name: [a]\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal array into Go struct field .name of type string',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal array into Go struct field configYAML.Config.name of type string',
   ],
   [
     'pre-vote: "x"\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field .pre-vote of type bool',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field configYAML.Config.pre-vote of type bool',
   ],
   [
     'log-outputs: a\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field .log-outputs of type []string',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal string into Go struct field configYAML.Config.log-outputs of type []string',
   ],
   [
     'listen-client-urls: foo\n',
@@ -297,12 +297,12 @@ const fileCases: readonly (readonly [string, number, string])[] = [
   [
     'listen-client-urls: 5\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field .listen-client-urls of type string',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field configYAML.configJSON.listen-client-urls of type string',
   ],
   [
     'client-transport-security: {cert-file: 5, auto-tls: y}\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field .client-transport-security.cert-file of type string',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field securityConfig.configJSON.client-transport-security.cert-file of type string',
   ],
   ['feature-gates: Foo=true\n', 1, 'unrecognized feature gate: Foo'],
   ['initial-cluster-state: odd\n', 1, 'unexpected clusterState "odd"'],
@@ -315,12 +315,12 @@ const fileCases: readonly (readonly [string, number, string])[] = [
   [
     'socket-options: 5\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field .socket-options of type transport.SocketOpts',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number into Go struct field configYAML.Config.socket-options of type transport.SocketOpts',
   ],
   [
     'heartbeat-interval: 1.5\n',
     1,
-    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number 1.5 into Go struct field .heartbeat-interval of type uint',
+    'error unmarshaling JSON: while decoding JSON: json: cannot unmarshal number 1.5 into Go struct field configYAML.Config.heartbeat-interval of type uint',
   ],
   [
     '[a]\n',

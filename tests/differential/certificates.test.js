@@ -64,6 +64,8 @@ for (const [role, field, rules] of [
       const { ok: isAccepted, error = '', leaf } = verdictOn(each, rules);
       // Go notices such a key only in the handshake.
       if (error.includes('certificate cannot be used')) continue;
+      // Go 1.27 accepts a name with a value that is not a string. Go 1.26, which builds etcd's releases, does not.
+      if (each.name.startsWith('a changed byte') && error.endsWith('RDNSequence: invalid attribute value')) continue;
       if (isAccepted !== (each[field] === '')) differences.push(`${each.name}: Go "${each[field]}", we "${error}"`);
       else if (isAccepted && leaf.subject.commonName !== each.commonName)
         differences.push(`${each.name}: another user`);

@@ -25,20 +25,30 @@ export const firstLeaders = {
 /** These judge a time that depends on free cores, so no other test runs beside them. */
 export const alone = [
   'TestCtlV3Lock',
-  'TestRecoverSnapshotBackend',
+  'TestResumeCompactionOnTombstone',
   'TestCtlV3AuthFromKeyPerm',
   'TestCtlV3AuthCertCNWithWithConcurrentOperation',
   'TestEtcdHealthyWithTinySnapshotCatchupEntries',
   'TestWatchDelayForEvent',
   'TestWatchDelayForManualProgressNotification',
   'TestWatchDelayForPeriodicProgressNotification',
+  // A founder that is slow to start joins with an empty log, and then cannot be the first leader.
+  ...Object.keys(firstLeaders),
+  // These stop a mirror and its destination at once. If the mirror is slower, it waits 2 s to store its checkpoint,
+  // and the test reports a leak after 1 s.
+  'TestCtlV3MakeMirror',
+  'TestCtlV3MakeMirrorModifyDestPrefix',
+  'TestCtlV3MakeMirrorNoDestPrefix',
+  'TestCtlV3MakeMirrorWithWatchRev',
 ];
 
-/**
- * These test the members with many commands under a time limit. `quoratectl` starts too slowly for that on two
- * cores, so they get Go's `etcdctl`. As expected failures, they would fail the suite on a faster machine.
- */
+/** These test the members in a way that `quoratectl` cannot, so they get Go's `etcdctl`. */
 export const withEtcdctl = [
+  // They create a user with an empty password, which `quoratectl` rejects.
+  'TestCtlV3AuthCertCN',
+  'TestCtlV3AuthCertCNAndUsername',
+  // The rest run many commands under a time limit, and `quoratectl` starts too slowly for that on two cores. As
+  // expected failures, they would fail the suite on a faster machine.
   // Over 50 commands, each with a login, in 15 s. The suite `ctl` compares the same commands with those of etcdctl.
   'TestCtlV3AuthFromKeyPerm',
   'TestCtlV3AuthCertCNWithWithConcurrentOperation',

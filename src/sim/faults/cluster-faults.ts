@@ -325,7 +325,12 @@ export const clusterViolations = {
   snapshotGetsAuthor: [/^write history .* has the author/],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
-  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/, /acknowledges entry \d+ in term/, stateDiffers],
+  snapshotTooNew: [
+    /^a snapshot at \d+ holds what nobody has applied/,
+    /acknowledges entry \d+ in term/,
+    stateDiffers,
+    /^configuration of member/,
+  ],
   // Startup detects the loss itself if the value store has already applied the entry.
   reportedBeforeDurable: [
     /^disk of member .* was durable/,

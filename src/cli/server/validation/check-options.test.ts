@@ -162,7 +162,7 @@ test('all problems of a file are listed', () => {
   expectProblems(
     { file },
     /listen-peer-urls/,
-    /field \.name of type string/,
+    /field configYAML\.Config\.name of type string/,
     /socket-options/,
     /experimental-watch/,
     /must be >0/,

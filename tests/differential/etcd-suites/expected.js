@@ -34,8 +34,7 @@ export const alone = [
   'TestWatchDelayForPeriodicProgressNotification',
   // A founder that is slow to start joins with an empty log, and then cannot be the first leader.
   ...Object.keys(firstLeaders),
-  // These stop a mirror and its destination at once. If the mirror is slower, it waits 2 s to store its checkpoint,
-  // and the test reports a leak after 1 s.
+  // These stop a mirror and its destination at once. They report a leak unless the mirror has exited within 1 s.
   'TestCtlV3MakeMirror',
   'TestCtlV3MakeMirrorModifyDestPrefix',
   'TestCtlV3MakeMirrorNoDestPrefix',

@@ -27,7 +27,7 @@ import { prepareStart, sharedIdAdvice } from './start.js';
 
 const reportIntervalMs = 30_000;
 /** How long a mirror that ends waits for its last checkpoint. Without it, the next start only reads more history. */
-const finishTimeoutMs = 2000;
+const finishTimeoutMs = 750;
 
 export const makeMirrorCommand: Command = {
   use: 'make-mirror [options] <destination>',

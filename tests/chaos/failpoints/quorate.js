@@ -7,12 +7,15 @@
 import './raft-points.js';
 import './request-points.js';
 import './storage-points.js';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { RaftLoop } from '../../../dist/member/local/raft-loop.js';
 import { Pipeline } from '../../../dist/net/peers/pipeline.js';
 import { RawNode } from '../../../dist/raft/raw-node.js';
 import { messageType } from '../../../dist/wire/raftpb/types.js';
 import { startFailpoints } from './failpoint.js';
 import { around } from './wrap.js';
+
+const lastFounderDelayMs = 1500;
 
 // etcd's suite counts on a snapshot for a follower that lags by more than the catch-up entries. Ours would get the log.
 if (process.env.TRIM_LOG_AS_ETCD) {
@@ -28,10 +31,15 @@ if (process.env.DROP_POSTED_ACKS) {
   const acks = [messageType.appResp, messageType.heartbeatResp];
   around(Pipeline.prototype, 'send', (proceed, [{ type }]) => acks.includes(type) || proceed());
 }
-// The other members do not campaign in the first term, which is that of the founding entries.
-if (process.env.FIRST_LEADER && !process.argv.includes(`--name=${process.env.FIRST_LEADER}`))
+if (process.argv.includes(`--name=${process.env.FIRST_LEADER}`)) {
+  // It must write the founding entries, because a member that joins with an empty log cannot campaign. The last founder
+  // to start always does. The others may be held up by requests to peers that were not listening yet.
+  await sleep(lastFounderDelayMs);
+} else if (process.env.FIRST_LEADER) {
+  // The other members do not campaign in the first term, which is that of the founding entries.
   around(RawNode.prototype, 'tick', (proceed, _, self) => {
     if (self.basicStatus().hardState.term > 1) proceed();
   });
+}
 await startFailpoints(process.env);
 await import('../../../dist/cli/fixtures/program-of-modules.js');

@@ -136,9 +136,19 @@ test('a peer vouches for an unknown leader that runs etcd', async () => {
   await connect(lagging, peer);
   peer.transport?.add(b, [(await etcdAt(cluster)).url]);
   await until(() => peer.counters.portOpenedBy === 'member', 'the open port');
-  equal(await statusOf(lagging, 'POST', '/raft'), 503);
-  await until(() => lagging.counters.portOpenedBy === 'member', 'the response of the peer');
   equal(await statusOf(lagging, 'POST', '/raft'), 204);
+  equal(lagging.counters.portOpenedBy, 'member');
+});
+
+test('a member that has gone back to etcd loses no message that it posts before its peer has dialed it', async () => {
+  const [left, right] = [await withUsers(a), await withUsers(b)];
+  await connect(left, right);
+  right.stop();
+  await until(() => logged(left, 'lost TCP') >= 2, 'the end of the streams');
+  const etcd = await etcdAt(cluster);
+  const status = statusOf(left, 'POST', '/raft');
+  setTimeout(() => left.transport?.update(b, [etcd.url]), 50);
+  deepEqual([await status, left.received.length], [204, 1]);
 });
 
 test("another cluster's etcd at a member's URL opens nothing", async () => {

@@ -27,6 +27,8 @@ import { ownProcess, type PeerDeps, processHeader } from './peer-deps.js';
 import { headerOf, type PeerHttp } from './peer-http.js';
 import { ProofRejections } from './proof-rejections.js';
 
+/** Several times the interval at which a member dials a peer that is down. */
+const olderMemberWaitMs = 1000;
 const closeHeader = { Connection: 'close' };
 const unprovenText = 'only members may send this, and the sender did not respond at the URL of one';
 const rejections: Readonly<Record<RequestKind, HttpResponse>> = {
@@ -51,6 +53,8 @@ export class PeerGate {
   readonly #rejectingPeers: ProofRejections;
   /** The requests that were admitted while the port was open. Weak, because an ended one may still hold its body. */
   readonly #unchecked = new Map<WeakRef<Http1Exchange>, RequestKind>();
+  /** Ends the wait of each request that may come from an older member. */
+  readonly #waits = new Set<() => void>();
   #isStopped = false;
 
   constructor(deps: PeerDeps, http: PeerHttp, peers: ReadonlyMap<MemberId, Peer>) {
@@ -94,6 +98,7 @@ export class PeerGate {
     this.#proofs.stop();
     this.#rejectedPeers.stop();
     this.#rejectingPeers.stop();
+    for (const end of this.#waits) end();
   }
 
   /** The headers of a response to a Quorate member's request for a stream. */
@@ -129,7 +134,9 @@ export class PeerGate {
   guard(exchange: Http1Exchange, route: GuardedRoute): Receiver {
     const { head } = exchange;
     const decision = this.#decide(head, route.kind);
-    if (decision !== 'verify') return this.#carryOut(decision, exchange, route);
+    const sender = senderOf(head.headers);
+    const mayBeOlder = decision === 'reject' && sender !== undefined && this.#peers.get(sender)?.isReached !== true;
+    if (decision !== 'verify' && !mayBeOlder) return this.#carryOut(decision, exchange, route);
     return holdRequest(exchange, (release) => {
       let isCopy = false;
       const onChecked = () => {
@@ -140,6 +147,7 @@ export class PeerGate {
         release(() => (isCopy ? this.#rejectCopy(exchange) : this.#carryOut(checked, exchange, route)));
         this.#deps.turn.begin();
       };
+      if (mayBeOlder) return this.#awaitOlderMember(sender, onChecked);
       this.#proofs.verify(head.headers, onChecked, (response) => {
         isCopy = this.#peerOf(head)?.isCopy(head.headers[processHeader], headerOf(response, processHeader)) === true;
         return isCopy;
@@ -165,10 +173,7 @@ export class PeerGate {
       if (sender !== undefined) this.#rejectedPeers.end(sender);
       return serve();
     }
-    if (decision === 'reject' && sender !== undefined) {
-      this.#countRejection(head);
-      this.#askWhetherOlder(sender);
-    }
+    if (decision === 'reject') this.#countRejection(head);
     exchange.respond((decision === 'removed' ? removed : undefined) ?? rejections[kind]);
     return {};
   }
@@ -188,10 +193,18 @@ export class PeerGate {
     this.#rejectedPeers.add(sender, peer?.counters, { 'remote-address': hostOf(head.peer ?? '') });
   }
 
-  /** The sender may be a member of etcd or 0.9.0 that joined or moved while this one was down. Its retry then passes. */
-  #askWhetherOlder(id: MemberId): void {
+  /**
+   * A sender without a proof may have just gone back to etcd or 0.9.0, or have joined or moved while this member was down.
+   * Its request waits until the next dial or a peer has told, because etcd repeats its first proposal only after seconds.
+   */
+  #awaitOlderMember(id: MemberId, done: () => void): void {
+    const end = () => {
+      clearTimeout(timer);
+      if (this.#waits.delete(end)) done();
+    };
+    const timer = setTimeout(end, olderMemberWaitMs);
+    this.#waits.add(end);
     const isAnswered = () => this.#isStopped || this.#peers.get(id)?.isReached === true;
-    if (isAnswered()) return;
     this.#proofs.askPeers(id, (response) => {
       const proofs = headerOf(response ?? {}, sentProofsHeader);
       if ((proofs !== 'none' && proofs !== 'data') || isAnswered() || this.#deps.events.isRemoved(id)) return;
@@ -245,6 +258,7 @@ export class PeerGate {
       const exchange = each.deref();
       if (exchange?.ended === false) this.#checkAgain(exchange, kind, awaitsProofs);
     }
+    if (why !== undefined) for (const end of this.#waits) end();
   }
 
   #checkAgain(exchange: Http1Exchange, kind: RequestKind, awaitsProof: boolean): void {

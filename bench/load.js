@@ -8,7 +8,7 @@ import { commandOf } from '../tests/harness/programs.js';
 /**
  * @typedef {{ endpoint: string, process?: { pid: number | undefined } | undefined }} Server
  * @typedef {'serverCpuMicros' | 'clientCpuMicros' | 'emulatorCpuMicros' | 'mainThreadMicros' | 'diskBytes' | 'calls' | 'switches'} Counter
- * @typedef {'seconds' | 'operations' | 'rate' | 'p50Ms' | 'p99Ms' | 'serverRssMiB' | 'serverAnonymousMiB'} Total
+ * @typedef {'seconds' | 'operations' | 'rate' | 'p50Ms' | 'p99Ms' | 'pageP50Ms' | 'serverRssMiB' | 'serverAnonymousMiB'} Total
  */
 
 /**

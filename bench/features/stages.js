@@ -96,7 +96,7 @@ function ownFlags(scope, feature) {
 export const send = ({ endpoint, flags }, load) => generate([{ endpoint }], { ...flags, ...withDefaults(load) });
 
 /** @type {(load: Load) => Load} */
-export const withDefaults = (load) => ({ realistic: true, clients: 16, connections: 2, ...load });
+export const withDefaults = (load) => ({ values: 'phrases', clients: 16, connections: 2, ...load });
 
 /** @type {(running: Running, program: string, ...args: string[]) => Command} */
 export const commandIn = ({ system }, program, ...args) => commandOf(system.program(program), ...args);

@@ -8,6 +8,7 @@ import { outputOf, TestProcess } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
 import { generate } from '../load.js';
+import { printedObjects } from '../objects/objects.js';
 import { runApiServerBenchmark } from './apiserver.js';
 import { afterFilling, measureCompactions } from './large-database.js';
 import { backlogBytesIn, cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
@@ -41,6 +42,7 @@ import { measureStart } from './starts.js';
  * @property {number} [rate] Operations a second.
  * @property {number} [p50Ms]
  * @property {number} [p99Ms]
+ * @property {number} [pageMs] The median time of a page of 500 pods, beside the measured writes.
  * @property {number} [cpuMicros] Of all members for one operation. If they are idle, of one member in a second.
  * @property {number} [memoryMiB] Resident, of one member.
  * @property {number} [anonymousMiB] The part of that which is not mapped from files.
@@ -50,6 +52,7 @@ import { measureStart } from './starts.js';
  * @property {number} [calls] System calls that read or write, of one member for one operation.
  * @property {number} [switches] How often a thread of one member goes to sleep for one operation.
  * @property {number} [diskBytes] Written by one member for one operation.
+ * @property {number} [databaseMiB] The size of a member's database after the puts, without its WAL.
  * @property {number} [catchUpSeconds] Spent on postponed background work. `rate` and `cpuMicros` include it.
  * @property {number} [firstCompactionMicros]
  * @property {number} [secondCompactionMicros]
@@ -142,7 +145,11 @@ async function forWholeFiles(system, running, load, { warmup, measured }) {
     const total = Math.round((files * fileBytes) / ((load.valueBytes ?? 256) + putOverheadBytes));
     const figures = await withBackgroundWork(system, running, { ...load, total }, { seconds: 0, warmup: 0 });
     const pages = (await running.metrics?.()) ?? [];
-    return { figures, backlogBytes: Math.max(...pages.map(backlogBytesIn)) };
+    const databaseBytes = numberIn(pages[0] ?? '', /^etcd_mvcc_db_total_size_in_bytes (.+)$/m);
+    return {
+      figures: { ...figures, databaseMiB: databaseBytes / 2 ** 20 },
+      backlogBytes: Math.max(...pages.map(backlogBytesIn)),
+    };
   };
   const [before, after] = [await fill(warmup), await fill(measured)];
   if (Math.abs(after.backlogBytes - before.backlogBytes) > 0.03 * measured * fileBytes)
@@ -185,9 +192,9 @@ async function withBackgroundWork(system, running, load, timing) {
 async function underLoad(system, running, load, { seconds, warmup }) {
   const { endpoints, processes, flags } = running;
   const servers = endpoints.map((endpoint, i) => ({ endpoint, process: processes[i] }));
+  const values = { values: 'phrases', ...(load.values === 'objects' && { objects: await printedObjects() }) };
   /** @param {object} options */
-  const run = (options) =>
-    generate(servers, { ...load, realistic: true, ...options }, [...system.generator(), ...flags]);
+  const run = (options) => generate(servers, { ...values, ...load, ...options }, [...system.generator(), ...flags]);
   if (load.work === 'get') await run({ work: 'fill', total: load.keys ?? 0, writesPerSecond: 0 });
   if (load.work === 'list-pods') {
     await run({ work: 'create-pods', clients: 50, total: load.keys ?? 0, writesPerSecond: 0 });
@@ -202,6 +209,7 @@ async function underLoad(system, running, load, { seconds, warmup }) {
     ...(load.work !== 'watch' && { rate: result.rate }),
     p50Ms: result.p50Ms,
     p99Ms: result.p99Ms,
+    ...(load.work === 'kubernetes' && { pageMs: result.pageP50Ms }),
     cpuMicros: result.serverCpuMicrosPerOperation,
     memoryMiB: result.serverRssMiB / length,
     ...(result.serverAnonymousMiB > 0 && {

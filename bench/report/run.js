@@ -16,6 +16,7 @@ import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf, goProgram, root } from '../../tests/harness/programs.js';
 import { archiveFolder, prepareRelease } from '../../tests/harness/release-artifacts.js';
 import { shippedNode } from '../../tests/harness/shipped.js';
+import { printedObjects } from '../objects/objects.js';
 import { buildApiServerBenchmarks } from './apiserver.js';
 import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
@@ -54,7 +55,7 @@ ${Object.entries(selections)
 const options = readOptions();
 if (options.help) {
   console.log(`${usage}\n\nscenarios (an ID begins with the number of members):`);
-  for (const { id, title } of scenarios) console.log(`  ${id.padEnd(19)} ${title}`);
+  for (const { id, title } of scenarios) console.log(`  ${id.padEnd(22)} ${title}`);
   process.exit(0);
 }
 const timing = { rounds: positive('rounds'), seconds: positive('seconds'), warmup: positive('warmup') };
@@ -185,6 +186,7 @@ async function chosenSystems() {
   goProgram('load');
   if (startsRelease && chosen.some(({ start }) => start) && systems.some((system) => system?.name === 'quorate'))
     prepareRelease();
+  if (chosen.some(({ load }) => load?.values === 'objects')) await printedObjects();
   if (chosen.some(({ tool }) => tool)) goProgram('benchmark');
   if (chosen.some(({ apiServer }) => apiServer)) await buildApiServerBenchmarks();
   return systems.filter((system) => system !== undefined);
@@ -205,7 +207,7 @@ async function measureAll(systems) {
         if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
         if (scenario.start !== undefined && system.program === undefined) continue;
         if ((samples[scenario.id]?.[system.name]?.length ?? 0) > round) continue;
-        const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;
+        const label = `${scenario.id.padEnd(22)} ${system.name.padEnd(10)}`;
         try {
           const figures = mapValues(await measure(system, scenario, timing), rounded);
           const earlier = samples[scenario.id] ?? {};

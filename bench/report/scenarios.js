@@ -11,6 +11,7 @@
  * @property {number} clients
  * @property {number} connections
  * @property {number} [valueBytes]
+ * @property {keyof typeof valueKinds} [values] By default, they are phrases between random IDs, whose matches are long.
  * @property {number} [keys]
  * @property {number} [total] The number of operations to measure, instead of a time. There is no timed warm-up then.
  * @property {number} [history] Puts compact after each this many revisions, and keep as many.
@@ -51,7 +52,7 @@ const gets = { work: 'get', clients: 100, connections: 10, keys: 10_000 };
 /** @type {Load} */
 const watches = { work: 'watch', clients: 1000, connections: 10 };
 /** @type {Load} */
-const kubernetes = { work: 'kubernetes', clients: 300, connections: 3, keys: 1000, pace: 500 };
+const kubernetes = { work: 'kubernetes', clients: 300, connections: 3, keys: 2000, pace: 500 };
 /** @type {Load} */
 const nodeLeases = {
   work: 'node-leases',
@@ -73,16 +74,32 @@ const crowd = ['--conns=100', '--clients=1000'];
 /** @type {(id: string, load: Load) => Scenario} */
 const onRequest = (id, load) => ({ id, members: id.startsWith('3') ? 3 : 1, title: id, load });
 
+/** What a put costs depends on how its value compresses, so the steady loads run with each of these too. */
+const valueKinds = {
+  objects: 'recorded Kubernetes objects',
+  text: 'text with short matches',
+  random: 'random bytes',
+};
+
+/** @type {(scenario: Scenario & { load: Load }) => Scenario[]} */
+const withEachValueKind = (scenario) => [
+  scenario,
+  .../** @type {(keyof typeof valueKinds)[]} */ (Object.keys(valueKinds)).map((values) => {
+    const { id, title, load, rivals: _, ...rest } = scenario;
+    return { ...rest, id: `${id}-${values}`, title: `${title}: ${valueKinds[values]}`, load: { ...load, values } };
+  }),
+];
+
 /** @type {readonly Scenario[]} */
 export const scenarios = [
-  {
+  ...withEachValueKind({
     id: '3-put-3k',
     members: 3,
     title: 'put 3 KB, 50 clients',
     files: { warmup: 1.75, measured: 3 },
     load: put3k,
     rivals: true,
-  },
+  }),
   { id: '3-put-3k-busy', members: 3, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
   {
     id: '3-put-one',
@@ -108,14 +125,14 @@ export const scenarios = [
   },
   { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
-  {
+  ...withEachValueKind({
     id: '3-kubernetes',
     members: 3,
     title: '500 Kubernetes writes a second',
     load: kubernetes,
-    ...slow,
+    warmupSecondsMin: 25,
     secondsMin: 20,
-  },
+  }),
   {
     id: '3-secured',
     members: 3,
@@ -177,13 +194,13 @@ export const scenarios = [
   },
   { id: '1-put-3k-busy', members: 1, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
   { id: '1-put-3k-fresh', members: 1, title: '20,000 puts of 3 KB, fresh', load: { ...put3k, total: 20_000 } },
-  {
+  ...withEachValueKind({
     id: '1-put-100k',
     members: 1,
     title: 'put 100 KB, 50 clients',
     files: { warmup: 3.75, measured: 15 },
     load: { ...put3k, valueBytes: 102_400 },
-  },
+  }),
   { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, ...slow, rivals: true },
   {
     id: '1-put-many',
@@ -293,6 +310,9 @@ export const selections = {
   short: '3-put-3k,3-get,1-put-3k,1-put-many,1-put-one,1-get,1-watch',
   quick: '1-put-3k,1-get',
   cluster: '3-put-3k,3-put-many,3-put-one,3-get',
+  steady: ['3-put-3k', '1-put-100k', '3-kubernetes']
+    .flatMap((id) => [id, ...Object.keys(valueKinds).map((kind) => `${id}-${kind}`)])
+    .join(),
   secured: '3-secured',
   gateway: '1-json-put,1-json-get',
   v2: '1-v2-put,1-v2-get',

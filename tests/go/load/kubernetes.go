@@ -12,14 +12,32 @@ import (
 	"go.etcd.io/etcd/client/v3"
 )
 
-const pageKeys = 500
+const (
+	pageKeys  = 500
+	podPrefix = "/registry/pods/"
+)
+
+// pageTimes are those of the full pages of pods, after the warm-up.
+var pageTimes struct {
+	sync.Mutex
+	all []time.Duration
+}
+
+func withPageTimes(figures result) result {
+	pageTimes.Lock()
+	defer pageTimes.Unlock()
+	figures["pageP50Ms"] = withLatencies(result{}, pageTimes.all)["p50Ms"]
+	return figures
+}
 
 // A kind is one resource type of Kubernetes.
 type kind struct {
 	prefix string
 	// percent is its share of the writes.
 	percent int
-	values  []string
+	// value picks a value of the largest size, of which a write takes at least bytesMin.
+	value    func(r *rand.Rand) string
+	bytesMin int
 	// objects are updated in turn. A kind without any gets a new key with a lease for each write, as events do.
 	objects []object
 	writes  atomic.Int64
@@ -31,12 +49,7 @@ type object struct {
 }
 
 func newKind(name string, percent, objects, bytesMin, bytesMax int) *kind {
-	r := rand.New(rand.NewSource(1))
-	values := make([]string, 1000)
-	for i := range values {
-		values[i] = objectLike(r, bytesMin+r.Intn(bytesMax-bytesMin+1))
-	}
-	return &kind{prefix: "/registry/" + name + "/", percent: percent, values: values, objects: make([]object, objects)}
+	return &kind{prefix: "/registry/" + name + "/", percent: percent, value: valuesOf(bytesMax), bytesMin: bytesMin, objects: make([]object, objects)}
 }
 
 // kubernetesOperation writes as the API servers of a cluster with `keys` nodes do, one on each connection. Each of them
@@ -62,16 +75,16 @@ func kubernetesOperation(pool []*clientv3.Client) call {
 	go requestProgress(pool)
 	go listAndCompact(pool[0], kinds)
 	return func(client int, r *rand.Rand, _ int64) error {
-		return mix[r.Intn(len(mix))].write(pool[client%len(pool)], lease.ID)
+		return mix[r.Intn(len(mix))].write(pool[client%len(pool)], r, lease.ID)
 	}
 }
 
 // podOperation creates one of `keys` pods, or lists them all at one revision.
 func podOperation(c *clientv3.Client) call {
 	pods := newKind("pods", 100, *keys, *valueSize, *valueSize)
-	return func(int, *rand.Rand, int64) error {
+	return func(_ int, r *rand.Rand, _ int64) error {
 		if *work == "create-pods" {
-			return pods.write(c, clientv3.NoLease)
+			return pods.write(c, r, clientv3.NoLease)
 		}
 		now, err := c.Get(context.Background(), "revision")
 		if err != nil {
@@ -87,19 +100,21 @@ func podOperation(c *clientv3.Client) call {
 func (k *kind) createAll(c *clientv3.Client) {
 	var created atomic.Int64
 	var wait sync.WaitGroup
-	for range 50 {
+	for writer := range 50 {
 		wait.Go(func() {
+			r := rand.New(rand.NewSource(int64(-writer)))
 			for created.Add(1) <= int64(len(k.objects)) {
-				must(k.write(c, clientv3.NoLease))
+				must(k.write(c, r, clientv3.NoLease))
 			}
 		})
 	}
 	wait.Wait()
 }
 
-func (k *kind) write(c *clientv3.Client, lease clientv3.LeaseID) error {
+func (k *kind) write(c *clientv3.Client, r *rand.Rand, lease clientv3.LeaseID) error {
 	n := int(k.writes.Add(1))
-	target, value := &object{}, k.values[n%len(k.values)]
+	target, value := &object{}, k.value(r)
+	value = value[:k.bytesMin+r.Intn(len(value)-k.bytesMin+1)]
 	if len(k.objects) > 0 {
 		n %= len(k.objects)
 		target, lease = &k.objects[n], clientv3.NoLease
@@ -132,8 +147,14 @@ func (k *kind) watch(c *clientv3.Client) {
 
 func (k *kind) list(c *clientv3.Client, revision int64) (listed int) {
 	for from := k.prefix; ; {
+		began := time.Now()
 		page, err := c.Get(context.Background(), from, clientv3.WithRange(clientv3.GetPrefixRangeEnd(k.prefix)), clientv3.WithLimit(pageKeys), clientv3.WithRev(revision))
 		must(err)
+		if k.prefix == podPrefix && len(page.Kvs) == pageKeys && counting.Load() {
+			pageTimes.Lock()
+			pageTimes.all = append(pageTimes.all, time.Since(began))
+			pageTimes.Unlock()
+		}
 		listed += len(page.Kvs)
 		if !page.More {
 			return listed

@@ -37,8 +37,7 @@ var (
 	total     = flag.Int64("total", 0, "stop after this many operations instead")
 	keys      = flag.Int("keys", 100000, "key space")
 	valueSize = flag.Int("value-bytes", 256, "size of a value in bytes")
-	valuePool = flag.Int("value-pool", 0, "puts take their values from this many more random bytes, so that they do not compress")
-	realistic = flag.Bool("realistic", false, "every put has another value, which compresses about as well as a Kubernetes object")
+	valueKind = flag.String("values", "same", "same; or a new value for each put: phrases (long matches), text (short matches), objects or random")
 	balanced  = flag.Bool("balanced", false, "each connection's client has all endpoints, and takes them in turn")
 	rangeKeys = flag.Int("range-keys", 1000, "number of keys that a range returns")
 	warmup    = flag.Float64("warmup", 1, "seconds before counting starts")
@@ -55,6 +54,8 @@ var (
 	emulators = flag.String("emulators", "", "processes that slow down disks and links, separated by commas")
 	pid       = flag.String("pid", "", "server process whose CPU time and memory are measured, or several separated by commas: they are summed")
 )
+
+var objectsFile = flag.String("objects", "", "for -values objects: what `objects print` has printed")
 
 // servers are the measured processes.
 var servers []int
@@ -108,7 +109,7 @@ func main() {
 		go writeBeside(pool[0])
 	}
 	if *work == "kubernetes" || *work == "node-leases" {
-		print(drive(kubernetesOperation(pool)))
+		print(withPageTimes(drive(kubernetesOperation(pool))))
 		return
 	}
 	if *work == "create-pods" || *work == "list-pods" {
@@ -254,10 +255,13 @@ func fillRange(c *clientv3.Client) {
 	}
 }
 
+// counting is set after the warm-up.
+var counting atomic.Bool
+
 func drive(op call) result {
 	start := time.Now()
 	var sequence, counted, failed atomic.Int64
-	var counting, stop atomic.Bool
+	var stop atomic.Bool
 	lists := make([][]time.Duration, *clients)
 	var wait sync.WaitGroup
 	for i := range lists {

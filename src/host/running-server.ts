@@ -120,6 +120,7 @@ export class RunningServer {
   serveClients(): void {
     const { ports } = this.#deps;
     this.#hasCaughtUp = true;
+    this.server.assembled.events.onCaughtUp();
     this.#lifecycleLog.ready();
     this.#backups?.start();
     ports.serveMetrics(this.server.http.metrics);

@@ -79,6 +79,11 @@ export class ClusterEvents {
     this.#roleChanged();
   }
 
+  /** Called when the member has caught up with a leader, and begins to serve. */
+  onCaughtUp(): void {
+    this.#peerSync.onCaughtUp();
+  }
+
   #roleChanged(): void {
     if (this.#options.readReplica && !this.isReadReplica)
       this.#log.warn('--replica has no effect, because this member is a voter', this.#ids());

@@ -17,7 +17,7 @@ const member = (n: bigint, url: string) => ({
   clientUrls: [],
 });
 
-test('members are added, updated and removed', () => {
+test('members are added, updated and removed, and a past URL hides no listed one', () => {
   const calls: string[] = [];
   const store = new MembershipStore(1);
   const roster = new PeerSync(1n as MemberId, store, {
@@ -35,7 +35,11 @@ test('members are added, updated and removed', () => {
   roster.addPeers([member(1n, 'own'), member(2n, 'b'), member(3n, 'c')]);
   deepEqual(calls.splice(0), ['add 2 b', 'add 3 c']);
   deepEqual(change(addNode, 1n, 'own'), []);
-  deepEqual(change(addNode, 2n, 'b'), []);
+  deepEqual(change(addNode, 2n, 'past'), ['update 2 b,past']);
+  deepEqual(change(updateNode, 2n, 'b'), ['update 2 b']);
+  deepEqual(change(addNode, 3n, 'later'), ['update 3 c,later']);
+  roster.onCaughtUp();
+  deepEqual(calls.splice(0), ['update 3 later']);
   deepEqual(change(updateNode, 2n, 'b2'), ['update 2 b2']);
   deepEqual(change(addNode, 4n, 'd'), ['add 4 d']);
   deepEqual(change(removeNode, 2n), ['remove 2']);

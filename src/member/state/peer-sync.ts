@@ -2,7 +2,8 @@
  * Keeps `World.peers` up to date with the membership store: at the start, after each membership change, and after a
  * snapshot has replaced the store.
  *
- * A joining member has an empty store. Until the log fills the store, it contacts the members passed to `addPeers`.
+ * The store of a member that joins or repairs itself is empty at first, and then passes through past URLs. Only the present
+ * ones let it check its leader's proof, so it also keeps those passed to `addPeers`, until it has caught up.
  */
 import type { MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
@@ -15,6 +16,7 @@ export class PeerSync {
   readonly #peers: Peers;
   /** The URLs that `World.peers` has for each peer. */
   readonly #knownUrls = new Map<MemberId, string>();
+  readonly #seedUrls = new Map<MemberId, readonly string[]>();
   readonly #removed = new Set<MemberId>();
 
   constructor(localId: MemberId, store: MembershipStore, peers: Peers) {
@@ -25,7 +27,16 @@ export class PeerSync {
 
   /** Adds members that are known from elsewhere, before the store contains them. */
   addPeers(members: readonly Member[]): void {
-    for (const member of members) this.#upsert(member);
+    for (const member of members) {
+      this.#upsert(member);
+      this.#seedUrls.set(member.id, this.#urlsOf(member));
+    }
+  }
+
+  /** From now on, only the store's URLs count. */
+  onCaughtUp(): void {
+    this.#seedUrls.clear();
+    this.sync();
   }
 
   /**
@@ -43,7 +54,13 @@ export class PeerSync {
     }
   }
 
-  #upsert({ id, peerUrls }: Member): void {
+  #urlsOf({ id, peerUrls }: Member): readonly string[] {
+    const seeds = this.#seedUrls.get(id);
+    return seeds === undefined ? peerUrls : [...new Set([...seeds, ...peerUrls])];
+  }
+
+  #upsert(member: Member): void {
+    const [id, peerUrls] = [member.id, this.#urlsOf(member)];
     if (id === this.#localId || this.#removed.has(id)) return;
     const urls = peerUrls.join();
     const before = this.#knownUrls.get(id);

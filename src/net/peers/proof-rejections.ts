@@ -19,11 +19,11 @@ const openAdvice =
   '--allow-unproven-peers, which opens its peer port to anyone; see "Members cannot verify each other" in docs/how-to/recovery.md';
 const reports = {
   peer: {
-    msg: "rejecting a sender on the peer port, because the cluster has users, and it does not respond at a member's peer URL",
+    msg: "rejecting a sender on the peer port, because the cluster may have users, and it does not respond at a member's peer URL",
     advice: `if the sender is a member, let this member connect to it at its listed peer URL. If a firewall prevents that, or a majority has moved, or all peers of this member were replaced, restart this member with ${openAdvice}`,
   },
   own: {
-    msg: 'a peer rejects this member, because the cluster has users, and it cannot reach this member at a listed peer URL',
+    msg: 'a peer rejects this member, because the cluster may have users, and it cannot reach this member at a listed peer URL',
     advice: `let that peer connect to this member at its listed peer URL. If a firewall prevents that, or a majority has moved, or all members that it knows were replaced, restart that peer with ${openAdvice}`,
   },
 } as const;

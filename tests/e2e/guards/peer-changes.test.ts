@@ -4,10 +4,13 @@ import { equal, match, ok } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { get, type IncomingMessage } from 'node:http';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { pipeline } from 'node:stream';
+import { type TestContext, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cluster, startCluster } from '../../harness/cluster.js';
-import { Member } from '../../harness/member.js';
+import { freePort, Member } from '../../harness/member.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import {
@@ -189,3 +192,45 @@ for (const hasUsers of [false, true])
     equal(existsSync(join(joiner.dataDir, 'member', 'joined')), false);
     if (hasUsers) await checkMembers([leader], 'closed');
   });
+
+/** Forwards a port, at 1.5 MB a second while `isSlow` is set. */
+function slowLink(t: TestContext, from: number, to: number) {
+  const link = { isSlow: true };
+  async function* throttle(chunks: AsyncIterable<Buffer>) {
+    for await (const chunk of chunks) {
+      yield chunk;
+      if (link.isSlow) await sleep(chunk.length / 1500);
+    }
+  }
+  const server = createServer((caller) =>
+    pipeline(caller, throttle, connect(to, '127.0.0.1'), throttle, caller, () => {}),
+  ).listen(from, '127.0.0.1');
+  t.after(() => server.close());
+  return link;
+}
+
+test('a member that restarts while it replays the past URL of its leader joins', async (t) => {
+  const leader = await Member.create(t, { name: 'leader', flags: quickLogins, advertisedPeerPort: await freePort() });
+  await leader.start().ready();
+  const etcd = leader.connect();
+  // Many small entries, so that the joiner needs several appends, and no snapshot.
+  for (let i = 0; i < 60; i++)
+    await Promise.all(Array.from({ length: 20 }, (_, j) => etcd.put(`key${i}-${j}`, randomBytes(8000))));
+  await enableUsers(leader);
+  const port = await freePort();
+  const url = `http://127.0.0.1:${port}`;
+  await ctl(leader, `member update ${await idOf(leader, leader)} --peer-urls=${url}`);
+  const link = slowLink(t, port, leader.peerPort);
+
+  const flags = [...quickLogins, '--initial-cluster-state=existing'];
+  const joiner = await Member.create(t, { name: 'joiner', flags, advertisedPeerPort: await freePort() });
+  const links = [link, slowLink(t, Number(new URL(joiner.peerUrl).port), joiner.peerPort)];
+  await ctl(leader, `member add joiner --peer-urls=${joiner.peerUrl}`);
+  joiner.initialCluster = `leader=${url},joiner=${joiner.peerUrl}`;
+  await joiner.start().process?.logged('added member');
+  await joiner.stop();
+  equal(joiner.process?.stderr.includes('updated member'), false);
+
+  for (const each of links) each.isSlow = false;
+  await joiner.start().ready();
+});

@@ -786,8 +786,15 @@ export const suites = [
   // The dashboard and the manual
   {
     name: 'dashboard',
+    commands: [['tests/browser/dashboard/run.js']],
+    needs: ['chromium', 'jq'],
+    release: 'short',
+    proves:
+      "the dashboard's pages, dialogs and commands work in a browser, also on a phone, and nothing can use it against its user",
+  },
+  {
+    name: 'dashboard-rest',
     commands: [
-      ['tests/browser/dashboard/run.js'],
       nodeTest('tests/browser/changes.test.js'),
       nodeTest('tests/browser/printed-commands.test.js'),
       nodeTest('tests/browser/hard-data.test.js'),
@@ -795,9 +802,7 @@ export const suites = [
       nodeTest('tests/e2e/backup/dashboard.test.js'),
     ],
     needs: ['chromium', 'jq'],
-    release: true,
-    proves:
-      "the dashboard's pages, dialogs and commands work in a browser, also on a phone, and nothing can use it against its user",
+    proves: "the dashboard's changes and printed commands do what they say, also with hard data, replicas and backups",
   },
   {
     name: 'dashboard-live',

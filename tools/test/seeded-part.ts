@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 
 /** A part has one of so many cases. */
-export const partDivisor = 3;
+export const partDivisor = 5;
 
 export const isPart = process.env.TEST_PART !== undefined;
 

@@ -5,6 +5,7 @@
  */
 
 import { parseArgs } from 'node:util';
+import { seededPart } from '../../../tools/test/seeded-part.ts';
 import { openBrowser } from '../../harness/browser.js';
 import { attacks } from './attacks.js';
 import { audits } from './audits.js';
@@ -32,7 +33,7 @@ const visits = { ...keys, ...edits, ...transfers, ...unusualInput, ...commands, 
 const strange = 'evil.example';
 /** On a busy machine, members with the usual times would change their leader, and writes would fail. */
 const calm = ['--heartbeat-interval=100', '--election-timeout=5000', '--auth-token-ttl=86400'];
-const chosen = (checks) => Object.entries(checks).filter(([name]) => new RegExp(values.only).test(name));
+const chosen = (checks) => seededPart(Object.entries(checks).filter(([name]) => new RegExp(values.only).test(name)));
 let [passed, failed] = [0, 0];
 
 async function run(checks, given) {

@@ -1,8 +1,8 @@
 /** Rebuilds the list of value files from the files themselves, after commits of the catalog were lost. */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { byteView } from '../../base/byte-view.js';
 import { noBytes } from '../../base/bytes.js';
-import { byteView } from '../../formats/lz.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import { Block, blockHeaderBytes, dictionaryIn, storedBytesAt } from '../values/block.js';
 import { BlockIndex } from '../values/block-index.js';

@@ -2,10 +2,11 @@
 // and the last block never gets a row that it did not have.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { byteView } from '../../base/byte-view.js';
 import { noBytes } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
-import { byteView, Compressor } from '../../formats/lz.js';
 import { endOfRevisions } from '../../repair/rebuild/revisions.js';
+import { Compressor } from '../migrations/lz.js';
 import { Block, BlockWriter, packBlock } from '../values/block.js';
 import { rebuildBlock } from './damaged-block.js';
 

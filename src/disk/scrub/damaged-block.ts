@@ -1,7 +1,6 @@
 /** Rebuilds a value file's damaged block from a peer's revisions. The result must match its catalog entry. */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
-import type { Compressor } from '../../formats/lz.js';
 import type { BlockCandidate } from '../../repair/rebuild/examination.js';
 import {
   compareRevisions,
@@ -11,6 +10,7 @@ import {
   type Row,
   successorOf,
 } from '../../repair/rebuild/revisions.js';
+import type { Compressor } from '../migrations/lz.js';
 import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../values/block.js';
 
 const checksumBytes = 4;

@@ -1,11 +1,11 @@
 /** Reads and repairs the value files of a halted member, bypassing the page cache. */
 
 import { basename, join } from 'node:path';
+import { type ByteView, byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
-import { type ByteView, byteView, Compressor } from '../../formats/lz.js';
 import type { Damage } from '../../member/ports/damage.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
 import type { DamagedBlock, ExaminedValues } from '../../repair/rebuild/examination.js';
@@ -19,6 +19,7 @@ import {
 } from '../../repair/rebuild/revisions.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
 import { withFileNow } from '../io.js';
+import { Compressor } from '../migrations/lz.js';
 import { nodeIo } from '../node-io.js';
 import { makeDurableFolders } from '../os/make-folders.js';
 import { codeOf } from '../platform.js';

@@ -1,5 +1,5 @@
 /** Checks the blocks of value files. Files only grow, so the blocks that were written before a check do not change. */
-import { byteView } from '../../formats/lz.js';
+import { byteView } from '../../base/byte-view.js';
 import { isIntact } from '../values/block.js';
 import type { StoredValues } from '../values/stored-values.js';
 import type { ValueFile } from '../values/value-file.js';

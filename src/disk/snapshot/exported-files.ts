@@ -3,8 +3,8 @@
  * index, and a catalog that lists only the files. Every block is checked as it is read, so damage does not spread.
  */
 import { basename } from 'node:path';
+import { byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { byteView } from '../../formats/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { isIntact } from '../values/block.js';

@@ -4,8 +4,8 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
-import { Decompressor } from '../../formats/lz.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
+import { Decompressor } from '../migrations/lz.js';
 import { Block, blockBytesMax, packedBlock } from './block.js';
 import { committed, openStoredValues } from './stored-values.js';
 

@@ -6,8 +6,9 @@
  * the ring if it has a single value and is loaded again soon. That happens when several large responses take turns, and
  * each would otherwise load its whole value for every part that it sends.
  */
+
+import { type ByteView, byteView } from '../../base/byte-view.js';
 import { noBytes } from '../../base/bytes.js';
-import { type ByteView, byteView } from '../../formats/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io } from '../io.js';
 import { type Block, blockBytesMax, packedBlock } from './block.js';

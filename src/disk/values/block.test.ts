@@ -1,9 +1,10 @@
 // Proves: a packed value that reaches beyond its block is rejected, even under a valid checksum.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { byteView } from '../../base/byte-view.js';
 import { noBytes } from '../../base/bytes.js';
-import { byteView, Compressor } from '../../formats/lz.js';
 import { checksum } from '../checksum.js';
+import { Compressor } from '../migrations/lz.js';
 import { Block, BlockWriter, packBlock } from './block.js';
 
 test('a packed value is not read from the bytes after its block', () => {

@@ -6,22 +6,23 @@
  *
  * A compressed file begins with two copies of its dictionary. Those, and each block that compresses, are stored as:
  *
- *     packed  checksum 4 | bytes after this field, with the top bit set 4 | uncompressed bytes 4 | see `formats/lz.ts`
+ *     packed  checksum 4 | bytes after this field, with the top bit set 4 | uncompressed bytes 4 | see `migrations/lz.ts`
  *
  * In a block above `blockBytesMax`, each value is compressed by itself, so that a read unpacks only what it needs:
  *
- *     packed row  the row's header 16 | compressed bytes 4 | see `formats/lz.ts`
+ *     packed row  the row's header 16 | compressed bytes 4 | see `migrations/lz.ts`
  *
  * Numbers are little-endian. The checksum (CRC-32C) covers everything after it. Revisions ascend within a block.
  */
 
+import { type ByteView, byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes, joinHalves, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Work } from '../../base/tasks/work.js';
-import { type ByteView, byteView, Compressor, Decompressor } from '../../formats/lz.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';
 import type { Io, OpenFile } from '../io.js';
+import { Compressor, Decompressor } from '../migrations/lz.js';
 
 export const blockHeaderBytes = 8;
 export const rowHeaderBytes = 16;

@@ -7,8 +7,8 @@
  *     0, 'D', number 8, sequence 4    -> dropped rows, 4 each
  */
 import { join } from 'node:path';
+import { byteView } from '../../base/byte-view.js';
 import type { Bytes } from '../../base/bytes.js';
-import { byteView } from '../../formats/lz.js';
 import { nodeIo } from '../node-io.js';
 
 export type EntryVisitor = (name: Bytes, value: Bytes) => void;

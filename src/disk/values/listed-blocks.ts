@@ -1,7 +1,7 @@
 /** Reads the blocks of one value file of a stopped member, including damaged ones. */
 
+import { byteView } from '../../base/byte-view.js';
 import type { Bytes } from '../../base/bytes.js';
-import { byteView } from '../../formats/lz.js';
 import { nodeIo } from '../node-io.js';
 import { Block, dictionaryIn, isIntact, readDictionaryBytes } from './block.js';
 import type { ListedFile } from './stopped-catalog.js';

@@ -10,9 +10,10 @@
  * Rule: the synced length advances only after a sync, so a bad frame below it is corruption. Beyond that length,
  * complete commits are valid, and the rest is a torn write.
  */
+
+import { byteView } from '../../base/byte-view.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../../formats/database-source.js';
-import { byteView } from '../../formats/lz.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import {

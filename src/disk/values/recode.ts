@@ -3,11 +3,13 @@
  * dictionary is a uniform sample of the rows. This module writes no files, and usually runs in a thread: see
  * `recoder.ts`.
  */
+
+import { type ByteView, byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Work } from '../../base/tasks/work.js';
-import { type ByteView, byteView, Compressor } from '../../formats/lz.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';
+import { Compressor } from '../migrations/lz.js';
 import {
   Block,
   BlockWriter,

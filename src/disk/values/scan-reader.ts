@@ -2,8 +2,9 @@
  * Reads the blocks of all value files in order, fetching many blocks per read. Blocks whose rows are all dropped are
  * skipped without opening them.
  */
+
+import { byteView } from '../../base/byte-view.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { byteView } from '../../formats/lz.js';
 import type { ValueVisitor } from '../../mvcc/value-store.js';
 import { damagedBytes } from '../damage.js';
 import { Block, type BlockWriter, rowHeaderBytes } from './block.js';

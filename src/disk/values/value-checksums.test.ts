@@ -2,11 +2,11 @@
 import { deepEqual, equal, notEqual, ok, throws } from 'node:assert/strict';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { byteView } from '../../base/byte-view.js';
 import { noBytes, utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { finish } from '../../base/tasks/work.js';
-import { byteView, Decompressor } from '../../formats/lz.js';
 import { loadStore } from '../../mvcc/loader.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';
@@ -16,6 +16,7 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
+import { Decompressor } from '../migrations/lz.js';
 import { replaceValues } from './replace-values.js';
 import { committed, openStoredValues } from './stored-values.js';
 

@@ -4,7 +4,7 @@
  */
 
 import { dirname, join } from 'node:path';
-import type { ByteView } from '../../formats/lz.js';
+import type { ByteView } from '../../base/byte-view.js';
 import { DamagedFile, damagedBytes, missingFileIn } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { codeOf } from '../platform.js';

@@ -3,7 +3,7 @@
  * wrapped here, which costs production nothing.
  */
 import type { Work } from '../../base/tasks/work.js';
-import { Compressor, Decompressor } from '../../formats/lz.js';
+import { Compressor, Decompressor } from '../../disk/migrations/lz.js';
 
 export type CodecWork = 'compressedBytes' | 'unpackedBytes';
 export type CodecMeter = (work: CodecWork, bytes: number) => void;

@@ -1,4 +1,6 @@
 /** Reads the value store on a machine's disk from outside, and damages it as a failing disk would. */
+
+import { byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes, equalBytes, noBytes, text, uint64Of, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { Random } from '../../base/random.js';
@@ -8,7 +10,6 @@ import { listedBlocks } from '../../disk/values/listed-blocks.js';
 import { decodeHeader, headerBytes } from '../../disk/values/manifest-format.js';
 import { readCatalog } from '../../disk/values/stopped-catalog.js';
 import { valueFileName } from '../../disk/values/value-file.js';
-import { byteView } from '../../formats/lz.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { unmetered, withMeter } from '../checkers/codec-work.js';
 import { SimDisk } from './disk.js';

@@ -5,6 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { open } from 'lmdb';
+import { byteView } from '../../../../dist/base/byte-view.js';
 import {
   compareBytes,
   concatBytes,
@@ -23,6 +24,7 @@ import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
 import { LmdbError } from '../../../../dist/disk/migrations/lmdb/format.js';
 import { LmdbFile } from '../../../../dist/disk/migrations/lmdb/lmdb-file.js';
+import { Compressor, Decompressor } from '../../../../dist/disk/migrations/lz.js';
 import { Block, BlockWriter, packBlock } from '../../../../dist/disk/values/block.js';
 import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
 import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
@@ -30,7 +32,6 @@ import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../
 import { BoltFile } from '../../../../dist/formats/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/formats/bolt/bolt-writer.js';
 import { BoltError } from '../../../../dist/formats/bolt/format.js';
-import { byteView, Compressor, Decompressor } from '../../../../dist/formats/lz.js';
 import { WalEncoder } from '../../../../dist/formats/wal/encoder.js';
 import { frameBeginsIn } from '../../../../dist/formats/wal/frame-search.js';
 import { decodeMetadata, metadataBytes } from '../../../../dist/formats/wal/records.js';

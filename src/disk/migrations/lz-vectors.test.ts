@@ -3,10 +3,11 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
-import { concatBytes, noBytes, utf8 } from '../base/bytes.js';
-import { Random } from '../base/random.js';
-import { finish } from '../base/tasks/work.js';
-import { byteView, Compressor, Decompressor } from './lz.js';
+import { byteView } from '../../base/byte-view.js';
+import { concatBytes, noBytes, utf8 } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
+import { finish } from '../../base/tasks/work.js';
+import { Compressor, Decompressor } from './lz.js';
 
 const digest = (input: string | Uint8Array) => createHash('sha256').update(input).digest();
 const times = (count: number, part: (n: number) => Uint8Array) =>

@@ -11,8 +11,9 @@
  * Rule: the output depends only on the dictionary and the input, so a repair can regenerate a block, byte for byte.
  * Compressing in slices gives the same output, because it yields only between search steps.
  */
-import type { Bytes } from '../base/bytes.js';
-import type { Work } from '../base/tasks/work.js';
+import { type ByteView, byteView } from '../../base/byte-view.js';
+import type { Bytes } from '../../base/bytes.js';
+import type { Work } from '../../base/tasks/work.js';
 
 const matchMin = 4;
 const literalsMask = 15;
@@ -35,17 +36,6 @@ const hexPairs = Uint16Array.from(
   hexValues,
   (_, pair) => (hexDigits.charCodeAt(pair >>> 4) << 8) | hexDigits.charCodeAt(pair & 15),
 );
-
-/** A byte array with a `DataView` of the same memory. */
-export interface ByteView {
-  readonly bytes: Bytes;
-  readonly view: DataView;
-}
-
-export const byteView = (bytes: Bytes): ByteView => ({
-  bytes,
-  view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length),
-});
 
 const hashAt = (view: DataView, at: number): number =>
   Math.imul(view.getInt32(at, true) ^ Math.imul(view.getUint16(at + 4, true), 0x2c1b_3c6d), 0x9e37_79b1);

@@ -150,7 +150,8 @@ export class RangeMethod extends LargeResponseMethod implements Method {
   /** The most common read: the current value of one key. Returns false if the value must be streamed. */
   #get(call: Call, request: RangeRequest): boolean {
     const stored = this.#store.get(request.key);
-    if (stored !== undefined && !isSentAtOnce(call, stored.length)) return false;
+    // The value is unpacked by now, so it is sent whatever its size. Streaming it would unpack it at least once more.
+    if (stored !== undefined && !fitsMemory(call, stored.length)) return false;
     const writer = this.#responder.startResponse(this.#store.revision);
     this.#responder.header.write(writer);
     if (stored !== undefined) {
@@ -164,8 +165,12 @@ export class RangeMethod extends LargeResponseMethod implements Method {
 
 /** Whether a response may be built whole. Otherwise its values stay in the store until its client can take them. */
 function isSentAtOnce(call: Call, bodyBytes: number): boolean {
+  return bodyBytes <= workSizes.inlineRangeBytes && fitsMemory(call, bodyBytes);
+}
+
+function fitsMemory(call: Call, bodyBytes: number): boolean {
   const bytes = bodyBytes + headerBytesMax;
-  return bodyBytes <= workSizes.inlineRangeBytes && (bytes <= call.roomBytes || call.memory.fitsPool(bytes));
+  return bytes <= call.roomBytes || call.memory.fitsPool(bytes);
 }
 
 function isSingleKeyGet(request: RangeRequest): boolean {

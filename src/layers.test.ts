@@ -221,7 +221,7 @@ test('the core never waits and has no access to the outside', () => {
 
 /** The port's implementation, and what only runs before a member opens its storage, or in other programs. */
 const besidePort =
-  /^disk\/(offline\/|([\w-]+\/)?(node-io|free-space|platform|spare-descriptors|recode-worker|native-packages|data-dir|data-dir-lock|new-directory|file-owner|quarantine-member|restored-log|snapshot-file|storage)\.ts)/;
+  /^disk\/(offline\/|([\w-]+\/)?(node-io|free-space|platform|spare-descriptors|native-packages|data-dir|data-dir-lock|new-directory|file-owner|quarantine-member|restored-log|snapshot-file|storage)\.ts)/;
 
 test('the storage engine reaches files, clocks and threads only through its port', () => {
   const direct =

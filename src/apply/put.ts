@@ -2,7 +2,7 @@
 
 import type { Bytes } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
-import { type Budget, valueCost } from '../base/tasks/work.js';
+import { type Budget, cost, valueCost } from '../base/tasks/work.js';
 import type { WriteTxn } from '../mvcc/write-txn.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import type { PutRequest } from '../wire/messages/kv-requests.js';
@@ -25,6 +25,7 @@ export function executePut(txn: WriteTxn, request: PutRequest, budget: Budget): 
       if (request.ignoreLease) lease = previous.lease;
     }
   }
+  budget.left -= value.length * cost.valueByte;
   txn.put(request.key, value, lease);
   return prevKv;
 }

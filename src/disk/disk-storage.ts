@@ -142,7 +142,6 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       counters,
       space,
       reserve: space.data,
-      compression: 'all',
       ...sizes,
     });
     const snapshot = { 'snapshot-index': memberLog.startIndex };

@@ -1,5 +1,5 @@
 /**
- * The port through which the storage engine reaches files, free space, clocks and its worker. `node-io.ts` implements it
+ * The port through which the storage engine reaches files, free space and clocks. `node-io.ts` implements it
  * with the operating system, and `sim/` with a disk that loses what was not synced.
  *
  * Calls that return no promise and take no callback block the thread. Failures are errors with a `code` and a `syscall`, as Node's.
@@ -7,7 +7,6 @@
  * Content is durable once its file is synced. A created, renamed or removed name is durable once its folder is synced.
  */
 import type { Bytes } from '../base/bytes.js';
-import type { Piece, RecodeTask } from './values/recode.js';
 
 /** New files are accessible only to their owner. */
 export type OpenMode =
@@ -59,13 +58,6 @@ export type VolumeStats = Record<'type' | 'bsize' | 'blocks' | 'bavail' | 'files
   frsize?: number;
 };
 
-/** A thread that runs `recode`. */
-export interface RecodeWorker {
-  /** Starts `task` and resolves to its first piece. Without `task`, resolves to the current task's next piece. */
-  next(task?: RecodeTask): Promise<Piece | undefined>;
-  end(): Promise<void>;
-}
-
 export interface Io {
   openNow(path: string, mode: OpenMode): OpenFile;
   open(path: string, mode: OpenMode): Promise<OpenFile>;
@@ -109,8 +101,6 @@ export interface Io {
 
   /** A random integer in [0, below). */
   random(below: number): number;
-  /** Starts a recode worker. Unless `isUrgent`, it yields the CPU to requests. */
-  startWorker(isUrgent: boolean): RecodeWorker;
   /** Ends the process at once. */
   exit(code: number): void;
   /**

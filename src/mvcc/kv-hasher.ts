@@ -55,6 +55,11 @@ export class KvHasher {
     this.#sum = this.#rows.extend(this.#sum, main, sub, tombstone, value);
   }
 
+  /** Adds the revisions of a block, by its summary. All must lie above the compacted revision, and within the hash's. */
+  addBlock(checksum: number, bytes: number): void {
+    this.#sum = combineCrc32c(this.#sum, checksum, bytes);
+  }
+
   end(): KvHash {
     const result = { hash: this.#sum, compactRevision: this.#compactRevision, revision: this.#revision };
     return this.#hasNoKeys ? { ...result, hasNoKeys: true } : result;

@@ -5,7 +5,7 @@
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/tasks/work.js';
 import type { KeyIndex, KeyVisitor } from './key-index.js';
-import type { CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from './value-store.js';
+import type { BlockVisitor, CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from './value-store.js';
 
 export interface ValueRange {
   readonly main?: number;
@@ -20,8 +20,9 @@ interface Scannable<Value> {
 }
 
 /** The same values, for a hash. They stay compressed if the store can checksum them in that form. */
-export const packed = (values: ValueStore): Scannable<Bytes | CompressedValue> => ({
-  scan: (values.scanPacked ?? values.scan).bind(values),
+export const packed = (values: ValueStore, blocks?: BlockVisitor): Scannable<Bytes | CompressedValue> => ({
+  scan: (main, sub, endMain, visit) =>
+    (values.scanPacked ?? values.scan).call(values, main, sub, endMain, visit, blocks),
 });
 
 export function* scanValues<Value = Bytes>(

@@ -6,7 +6,7 @@
  */
 
 import { equalBytes, utf8 } from '../base/bytes.js';
-import { crc32c } from '../base/hashes/crc32c.js';
+import { combineCrc32c, crc32c } from '../base/hashes/crc32c.js';
 import { abandonIf, Budget, restartIfStale, type Work } from '../base/tasks/work.js';
 import { appliedKey, buckets, etcdBuckets, storageVersionKey, termKey } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
@@ -15,6 +15,7 @@ import { Pin } from './pins.js';
 import { RevisionSet } from './revision-set.js';
 import { isAnyAlive, packed, scanKeys, scanRecords, scanValues } from './sliced-scans.js';
 import type { RevisionError, Store } from './store.js';
+import type { BlockVisitor } from './value-store.js';
 
 /** Fixed cost of visiting one row or key. Budgets in this file are in bytes. */
 const visitCostBytes = 1000;
@@ -52,11 +53,23 @@ function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHa
     });
   const hasher = new KvHasher(values.checksum);
   hasher.begin(compactedRevision, revision, anyAlive);
-  yield* scanValues(packed(values), { endMain: revision + 1 }, budget, (main, sub, tombstone, value, skippedBytes) => {
-    budget.left -= value.length + skippedBytes + visitCostBytes;
-    // When no key is alive, etcd skips nothing, because it treats an empty set of revisions to keep as no filter.
-    if (main > compactedRevision || !anyAlive || kept.has(main, sub)) hasher.add(main, sub, tombstone, value);
-  });
+  const blocks: BlockVisitor = {
+    wants: (firstMain, lastMainMax) => budget.left > 0 && firstMain > compactedRevision && lastMainMax <= revision,
+    add(checksum, bytes, readBytes) {
+      budget.left -= readBytes + visitCostBytes;
+      hasher.addBlock(checksum, bytes);
+    },
+  };
+  yield* scanValues(
+    packed(values, blocks),
+    { endMain: revision + 1 },
+    budget,
+    (main, sub, tombstone, value, skippedBytes) => {
+      budget.left -= value.length + skippedBytes + visitCostBytes;
+      // When no key is alive, etcd skips nothing, because it treats an empty set of revisions to keep as no filter.
+      if (main > compactedRevision || !anyAlive || kept.has(main, sub)) hasher.add(main, sub, tombstone, value);
+    },
+  );
   return hasher.end();
 }
 
@@ -76,10 +89,17 @@ export function hashAll(store: Store, budget = new Budget()): Work<number> {
 function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
   const rows = new RowChecksum(values.checksum);
   let sum = 0;
+  const blocks: BlockVisitor = {
+    wants: () => budget.left > 0,
+    add(checksum, bytes, readBytes) {
+      budget.left -= readBytes + visitCostBytes;
+      sum = combineCrc32c(sum, checksum, bytes);
+    },
+  };
   for (const name of etcdBuckets) {
     sum = crc32c(utf8(name), 0, name.length, sum);
     if (name === buckets.key) {
-      yield* scanValues(packed(values), {}, budget, (main, sub, tombstone, value, skippedBytes) => {
+      yield* scanValues(packed(values, blocks), {}, budget, (main, sub, tombstone, value, skippedBytes) => {
         budget.left -= value.length + skippedBytes + visitCostBytes;
         sum = rows.extend(sum, main, sub, tombstone, value);
       });

@@ -37,6 +37,14 @@ export interface CompressedValue {
   checksum(): number;
 }
 
+/** Hashes whole blocks of live revisions by their stored summaries, so that a scan need not visit those revisions. */
+export interface BlockVisitor {
+  /** Whether to add a block whose main revisions lie within these bounds. */
+  wants(firstMain: number, lastMainMax: number): boolean;
+  /** Adds the CRC-32C and the length of the block's part of etcd's hash. `readBytes` is the cost of getting there. */
+  add(checksum: number, bytes: number, readBytes: number): void;
+}
+
 /**
  * Called for each record of a scan. The bytes are valid only during the call. There may be millions of records: return
  * false to stop.
@@ -64,7 +72,7 @@ export interface ValueStore {
   readonly memoryBytes?: number;
   /** The size of the files as they are stored. `sizeBytes` counts uncompressed bytes. */
   readonly diskBytes?: number;
-  /** The size of the values that have yet to be compressed, and of the dropped rows that still take space. */
+  /** The size of the dropped rows that still take space. */
   readonly backlogBytes?: number;
   /** A faster CRC-32C than the core has, for hashing the values. */
   readonly checksum?: Checksum;
@@ -74,8 +82,14 @@ export interface ValueStore {
   get(main: number, sub: number): Bytes | undefined;
   /** Visits revisions in order from (main, sub) up to `endMain` (exclusive), until the visitor returns false. */
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void;
-  /** Like `scan`, with the same integrity checks, but may pass values to the visitor still compressed. */
-  scanPacked?(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | CompressedValue>): void;
+  /** Like `scan`, with the same integrity checks, but may leave values compressed, and offers blocks to `blocks`. */
+  scanPacked?(
+    main: number,
+    sub: number,
+    endMain: number,
+    visit: ValueVisitor<Bytes | CompressedValue>,
+    blocks?: BlockVisitor,
+  ): void;
   /** Removes a revision. Only compaction does this. Passing the value's `length` may save a disk read. */
   drop(main: number, sub: number, tombstone: boolean, length?: number): void;
 

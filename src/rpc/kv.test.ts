@@ -8,11 +8,12 @@ import { concatBytes, utf8 } from '../base/bytes.js';
 import { runTasks } from '../base/fixtures/run-tasks.js';
 import { ServerCounters } from '../base/metrics/counters.js';
 import { TaskQueue } from '../base/tasks/task-queue.js';
-import { RangeStreamResponseSchema, TxnResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { RangeResponseSchema, RangeStreamResponseSchema, TxnResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
 import { testAdmission } from '../server/fixtures/test-admission.js';
 import type { Method } from '../wire/grpc/service.js';
+import { PutRequest } from '../wire/messages/kv-requests.js';
 import { Writer } from '../wire/proto/writer.js';
 import { kvMethods } from './kv.js';
 
@@ -117,6 +118,25 @@ test('a refused range is measured as a failure', () => {
       ['Range false', 1],
     ],
   );
+});
+
+test('a get reads a large value once', (t) => {
+  const { member, call } = start();
+  member.put(utf8('a'), new Uint8Array(500_000));
+  const reads = t.mock.method(member.store.values, 'get');
+  const { sent, status } = call('Range', field(0x0a, utf8('a')));
+  deepEqual([status?.code, reads.mock.callCount()], [0, 1]);
+  equal(fromBinary(RangeResponseSchema, concatBytes(sent)).kvs[0]?.value.length, 500_000);
+});
+
+test('a put is charged for compressing its value, so that a few large ones end a slice', () => {
+  const { member } = start();
+  const [kv, request] = [new KvApplier(member.store, Number.POSITIVE_INFINITY), new PutRequest()];
+  const message = concatBytes([field(0x0a, utf8('a')), field(0x12, new Uint8Array(300_000))]);
+  request.decode(message, 0, message.length);
+  kv.budget.renew();
+  const isSpent = [1, 2].map(() => kv.put(request) && kv.budget.left <= 0);
+  deepEqual(isSpent, [false, true]);
 });
 
 test('a stream of small and large values is sent in chunks of bounded size', () => {

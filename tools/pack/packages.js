@@ -20,7 +20,6 @@ const loadedByPath = {
   'host/password-worker': 'host/password-worker',
   'backup/worker': 'backup/worker',
   'backup/verifier': 'backup/verifier',
-  'disk/recode-worker': 'disk/recode-worker',
   'lib/child': 'cli/dev/child',
   'lib/waker': 'cli/dev/waker',
 };

@@ -15,6 +15,8 @@ export const cost = {
   change: 16,
   /** Each byte of a key that is deleted. */
   keyByte: 1 / 256,
+  /** Each byte of a value that is put, which the store compresses. */
+  valueByte: 1 / 64,
   /** Comparing two keys. */
   comparison: 0.5,
 } as const;

@@ -15,7 +15,7 @@ import { nodeIo } from '../node-io.js';
 import { AtomicFile } from '../os/atomic-file.js';
 import { codeOf } from '../platform.js';
 
-export const dataFormat = 4;
+export const dataFormat = 5;
 
 export const formatFileOf = (dataDir: string): string => join(dataDir, 'member', 'format');
 /** The lock file of formats 1 and 2. */

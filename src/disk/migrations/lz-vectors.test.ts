@@ -6,7 +6,6 @@ import { test } from 'node:test';
 import { byteView } from '../../base/byte-view.js';
 import { concatBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
-import { finish } from '../../base/tasks/work.js';
 import { Compressor, Decompressor } from './lz.js';
 
 const digest = (input: string | Uint8Array) => createHash('sha256').update(input).digest();
@@ -91,21 +90,12 @@ for (const [name, dictionary, vectors] of [
     );
   });
 
-  test(`slices of any size do not change the output ${name}, and unpack it again`, () => {
+  test(`the output ${name} unpacks to its input`, () => {
     const compressor = new Compressor(dictionary);
-    for (const sliceBytes of [1, 7, 1000, 65_536]) {
-      const compress = (input: Uint8Array) => {
-        const packed = finish(compressor.compressInSlices(input, sliceBytes));
-        const output = byteView(new Uint8Array(input.length));
-        const target = { output, start: 0, end: input.length, dictionary: byteView(dictionary) };
-        ok(finish(new Decompressor().open(byteView(packed), 0, packed.length).fillInSlices(target, sliceBytes)));
-        deepEqual(output.bytes, new Uint8Array(input));
-        return packed;
-      };
-      deepEqual(
-        vectorsOf(() => ({ compress })),
-        vectors,
-      );
+    for (const input of inputs) {
+      const [packed, output] = [byteView(compressor.compress(input)), byteView(new Uint8Array(input.length))];
+      ok(new Decompressor().open(packed, 0, packed.bytes.length).fill(output, 0, input.length, byteView(dictionary)));
+      deepEqual(output.bytes, new Uint8Array(input));
     }
   });
 }

@@ -1,5 +1,5 @@
 /**
- * LZ77 with a preset dictionary, for the blocks of value files. See docs/internals/decisions/value-segments.md.
+ * LZ77 with a preset dictionary, the codec of data format 4.
  *
  *     sequence   token 1 | [more literals | pairs 1] | literals | [more length] | [distance]
  *     token      literals 4 bits | same distance as before 1 bit | match length less four 3 bits
@@ -9,11 +9,9 @@
  * through the output into the dictionary, and no match spans both. The data ends as soon as the output is full.
  *
  * Rule: the output depends only on the dictionary and the input, so a repair can regenerate a block, byte for byte.
- * Compressing in slices gives the same output, because it yields only between search steps.
  */
 import { type ByteView, byteView } from '../../base/byte-view.js';
 import type { Bytes } from '../../base/bytes.js';
-import type { Work } from '../../base/tasks/work.js';
 
 const matchMin = 4;
 const literalsMask = 15;
@@ -58,10 +56,6 @@ export class Compressor {
   #base = 1;
   #output = byteView(new Uint8Array(0));
   #at = 0;
-  /** Where the search continues, where the last match ends, and the distance of that match. */
-  #searched = 0;
-  #written = 0;
-  #distance = 0;
 
   constructor(dictionary: Bytes) {
     // The smaller tables stay in the processor's cache, and suffice for the dictionaries of value files.
@@ -92,44 +86,27 @@ export class Compressor {
 
   /** Compresses `input`. The result is valid until the next call. */
   compress(input: Bytes): Bytes {
-    const end = this.#reset(input);
-    this.#writeMatches(end, input.length);
-    return this.#finish(end);
-  }
-
-  /** Like `compress`, with a pause after each `sliceBytes` of the input. Nothing else may use the compressor meanwhile. */
-  *compressInSlices(input: Bytes, sliceBytes: number): Work<Bytes> {
-    const end = this.#reset(input);
-    for (this.#writeMatches(end, sliceBytes); this.#searched + hashedBytes <= end; this.#writeMatches(end, sliceBytes))
-      yield;
-    return this.#finish(end);
-  }
-
-  #reset(input: Bytes): number {
     if (this.#base > 2 ** 29) {
       this.#inputTable.fill(0);
       this.#base = 1;
     }
-    this.#at = this.#distance = 0;
-    this.#searched = this.#written = this.#start;
-    return this.#loadInput(input);
-  }
-
-  #finish(end: number): Bytes {
-    if (this.#written < end) this.#writeLiterals(this.#written, end, 0);
+    this.#at = 0;
+    const end = this.#loadInput(input);
+    const written = this.#writeMatches(end);
+    if (written < end) this.#writeLiterals(written, end, 0);
     this.#base += end - this.#start;
     return this.#output.bytes.subarray(0, this.#at);
   }
 
-  /** Writes the matches that begin within the next `sliceBytes`. */
-  #writeMatches(end: number, sliceBytes: number): void {
+  /** Returns where the last match ends. */
+  #writeMatches(end: number): number {
     const { bytes, view } = this.#window;
     const start = this.#start;
     const offset = this.#base - start;
-    let written = this.#written;
-    let distance = this.#distance;
-    let at = this.#searched;
-    for (const last = Math.min(end - hashedBytes, at + sliceBytes - 1); at <= last;) {
+    let written = start;
+    let distance = 0;
+    let at = start;
+    for (const last = end - hashedBytes; at <= last;) {
       at = this.#skipLiterals(at, last, written, distance);
       if (at > last) break;
       const hash = hashAt(view, at);
@@ -169,9 +146,7 @@ export class Compressor {
       distance = at - from;
       written = at = next;
     }
-    this.#searched = at;
-    this.#written = written;
-    this.#distance = distance;
+    return written;
   }
 
   /**
@@ -248,65 +223,39 @@ function copy(source: ByteView, from: number, target: ByteView, to: number, leng
   }
 }
 
-/** The range of the output to fill, and the dictionary that the input was compressed with. */
-export interface DecompressTarget {
-  readonly output: ByteView;
-  readonly start: number;
-  readonly end: number;
-  readonly dictionary: ByteView;
-}
-
-const invalid = -1;
-
 export class Decompressor {
   #input = byteView(new Uint8Array(0));
   #at = 0;
   #end = 0;
-  /** The distance of the last match. */
-  #distance = 0;
 
   open(input: ByteView, start: number, end: number): this {
     this.#input = input;
     this.#at = start;
     this.#end = end;
-    this.#distance = 0;
     return this;
   }
 
   /** Fills `output[start, end)`. Returns false if the input is invalid. */
   fill(output: ByteView, start: number, end: number, dictionary: ByteView): boolean {
-    return this.#fillFrom(start, end, { output, start, end, dictionary }) === end;
-  }
-
-  /** Like `fill`, with a pause after each `sliceBytes` of the output. */
-  *fillInSlices(target: DecompressTarget, sliceBytes: number): Work<boolean> {
-    for (let to = target.start; ; yield) {
-      to = this.#fillFrom(to, Math.min(to + sliceBytes, target.end), target);
-      if (to === invalid || to === target.end) return to === target.end;
-    }
-  }
-
-  /** Unpacks the sequences that begin in `[from, until)`. Returns where the last one ends, or `invalid`. */
-  #fillFrom(from: number, until: number, { output, start, end, dictionary }: DecompressTarget): number {
     const input = this.#input;
     const { bytes, view } = input;
     const outputView = output.view;
     const dictionaryView = dictionary.view;
     const dictionaryBytes = dictionary.bytes.length;
-    let distance = this.#distance;
-    let to = from;
-    while (to < until) {
+    let distance = 0;
+    let to = start;
+    while (to < end) {
       const token = bytes[this.#at++] ?? 0;
       let literals = token >>> 4;
       if (literals === literalsMask) {
         literals += this.#varint();
         const pairs = bytes[this.#at++] ?? 0;
-        if (2 * pairs > literals || to + literals > end) return invalid;
+        if (2 * pairs > literals || to + literals > end) return false;
         literals -= 2 * pairs;
         for (let i = 0; i < pairs; i++, to += 2) outputView.setUint16(to, hexPairs[bytes[this.#at++] ?? 0] as number);
       }
       const at = this.#at;
-      if (at + literals > this.#end || to + literals > end) return invalid;
+      if (at + literals > this.#end || to + literals > end) return false;
       if (literals <= loopBytesMax && at + literals + stepBytes <= bytes.length && to + literals + stepBytes <= end)
         copySteps(view, at, outputView, to, literals);
       else copy(input, at, output, to, literals);
@@ -316,19 +265,18 @@ export class Decompressor {
       const length = matchMin + (token & lengthMask) + ((token & lengthMask) === lengthMask ? this.#varint() : 0);
       if ((token & sameDistance) === 0) distance = this.#varint();
       const before = start - (to - distance);
-      if (this.#at > this.#end || distance === 0 || to + length > end) return invalid;
+      if (this.#at > this.#end || distance === 0 || to + length > end) return false;
       const isShort = length <= loopBytesMax && to + length + stepBytes <= end;
       if (before <= 0) {
         if (isShort && distance >= stepBytes) copySteps(outputView, to - distance, outputView, to, length);
         else repeat(output, to - distance, to, to + length);
-      } else if (before > dictionaryBytes || length > before) return invalid;
+      } else if (before > dictionaryBytes || length > before) return false;
       else if (isShort && length + stepBytes <= before)
         copySteps(dictionaryView, dictionaryBytes - before, outputView, to, length);
       else copy(dictionary, dictionaryBytes - before, output, to, length);
       to += length;
     }
-    this.#distance = distance;
-    return to;
+    return true;
   }
 
   #varint(): number {

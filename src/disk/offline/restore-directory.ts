@@ -41,7 +41,7 @@ import { NodeDisk } from '../os/node-disk.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
 import { importDatabase } from '../snapshot/restore-values.js';
 import { checkDigest, digestOf } from '../snapshot/snapshot-digest.js';
-import { rowHeaderBytes } from '../values/block.js';
+import { rowHeaderBytes } from '../values/block-format.js';
 import { freeBytesOf } from '../values/held-files.js';
 import { committed, openStoredValues } from '../values/stored-values.js';
 import { identityOf } from '../wal/member-log.js';

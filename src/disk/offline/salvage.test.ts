@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { noBytes, text, uint64Bytes, utf8 } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
 import { finish } from '../../base/tasks/work.js';
 import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import { recordAppliedRevision } from '../../member/applying/applied-revision.js';
@@ -22,7 +23,7 @@ import { committed, openStoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';
 import { salvageValues } from './salvage.js';
 
-function stage(t: TestContext, fileBytes = 1 << 20) {
+function stage(t: TestContext, fileBytes = 1 << 20, contentOf = (main: number) => new Random(main).bytes(30_000)) {
   const dataDir = mkdtempSync(join(tmpdir(), 'quorate-salvage-'));
   t.after(() => rmSync(dataDir, { recursive: true }));
   const folder = valuesFolderOf(dataDir);
@@ -40,7 +41,7 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
           createRevision: revision,
           modRevision: revision,
           version: 1n,
-          value: new Uint8Array(30_000),
+          value: contentOf(main),
         };
         values.append(main, 0, deletes, toBinary(KeyValueSchema, create(KeyValueSchema, deletes ? { key } : put)));
       }
@@ -125,11 +126,11 @@ test('the tombstones at the end of a full file outlive the commit that listed th
 });
 
 test('a compressed copy outlives the commit that put it in place', async (t) => {
-  const member = stage(t);
+  const member = stage(t, 1 << 20, () => new Uint8Array(30_000));
   await member.write('a', 'b', 'b', 'c', '-a');
   await member.compact(3);
   await member.defragment();
-  ok(member.values.files?.all[0]?.isCompressed);
+  ok(member.values.diskBytes < member.values.sizeBytes());
   member.loseLastCommit();
   await member.write('d');
   equal((await member.salvage()).keys, 'bcd');

@@ -76,7 +76,7 @@ class Salvage implements SalvageResult {
       (bucket, key, value) => isHistoryRecord(bucket, key) || values.setRecord(bucket, key, value),
       (from, to) => this.#reportLoss(catalogIn(folder), from, to),
     );
-    // The values are written twice, without compression: to the working copy, and to the snapshot file.
+    // The values are written twice, and may not shrink: to the working copy, and to the snapshot file.
     requireSpace(scratch, 2 * files.reduce((bytes, file) => bytes + file.plainBytes - file.droppedBytes, 0));
     this.#isCatalogComplete = this.lost.length === 0 && files.every((file) => file.dropLists === file.dropListsFound);
     if (!this.#isCatalogComplete) {

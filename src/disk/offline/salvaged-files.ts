@@ -4,8 +4,10 @@ import { join } from 'node:path';
 import { byteView } from '../../base/byte-view.js';
 import { noBytes } from '../../base/bytes.js';
 import { DatabaseFile } from '../snapshot/database-file.js';
-import { Block, blockHeaderBytes, dictionaryIn, storedBytesAt } from '../values/block.js';
+import { Block } from '../values/block.js';
+import { blockHeaderBytes, storedBytesAt } from '../values/block-format.js';
 import { BlockIndex } from '../values/block-index.js';
+import { dictionaryIn, noDictionary } from '../values/dictionary.js';
 import { byFirstRevision, type ListedFile } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
 
@@ -58,8 +60,8 @@ function findBlocks(path: string, lengthMax: number): Pick<ListedFile, 'index' |
     const read = (at: number, length: number) => (length > 0 && at + length <= end ? source.read(at, length) : noBytes);
     const sizeAt = (at: number) =>
       at + blockHeaderBytes > end ? 0 : storedBytesAt(byteView(read(at, blockHeaderBytes)).view, 0);
-    const dictionary = dictionaryIn(read(0, 2 * sizeAt(0)));
-    const found = { index: new BlockIndex(), length: dictionary ? 2 * sizeAt(0) : 0, rows: 0 };
+    const dictionary = dictionaryIn(read(0, 2 * sizeAt(0))) ?? noDictionary;
+    const found = { index: new BlockIndex(), length: 2 * dictionary.stored.length, rows: 0 };
     for (const block = new Block(); ;) {
       const bytes = read(found.length, sizeAt(found.length));
       if (!block.openStored(byteView(bytes), 0, bytes.length, dictionary)) return found;

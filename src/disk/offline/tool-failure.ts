@@ -24,8 +24,8 @@ export class NoSpaceError extends Error {
 }
 
 /**
- * Throws unless the disk of `folder` has space for `bytes`. Tools write without compression, so the disk that held a
- * member's data may be too small for them.
+ * Throws unless the disk of `folder` has space for `bytes`. Tools ask for the uncompressed size, because
+ * they cannot know how well the data will shrink. So the disk that held a member's data may be too small for them.
  */
 export function requireSpace(folder: string, bytes: number): void {
   const free = freeBytesOf(folder);

@@ -1,6 +1,13 @@
-/** Rebuilds a value file's damaged block from a peer's revisions. The result must match its catalog entry. */
+/**
+ * Rebuilds a value file's damaged block from a peer's revisions. The rows must match its catalog entry.
+ *
+ * Plain blocks, and those of format 4, come out as the same bytes again. Two versions of zstd may compress the same rows
+ * differently, so a zstd block is proven by its rows, and may come out larger than it was.
+ */
 
+import { byteView } from '../../base/byte-view.js';
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
+import { finish } from '../../base/tasks/work.js';
 import type { BlockCandidate } from '../../repair/rebuild/examination.js';
 import {
   compareRevisions,
@@ -10,8 +17,20 @@ import {
   type Row,
   successorOf,
 } from '../../repair/rebuild/revisions.js';
-import type { Compressor } from '../migrations/lz.js';
-import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../values/block.js';
+import { Block } from '../values/block.js';
+import {
+  blockHeaderBytes,
+  blockKind,
+  contentAt,
+  kindAt,
+  padded,
+  rowHeaderBytes,
+  Summary,
+  seal,
+} from '../values/block-format.js';
+import { BlockPacker } from '../values/block-packer.js';
+import { BlockWriter } from '../values/block-writer.js';
+import type { Dictionary } from '../values/dictionary.js';
 
 const checksumBytes = 4;
 
@@ -20,8 +39,8 @@ export interface BlockLayout {
   readonly range: RevisionRange;
   readonly sizeBytes: number;
   readonly isDense: boolean;
-  /** Set if the file is compressed. */
-  readonly compressor?: Compressor | undefined;
+  /** Set if any block of the file is compressed. */
+  readonly dictionary?: Dictionary | undefined;
   /** For each row, whether a compaction has dropped it. */
   readonly dropped: readonly boolean[];
   /** The block's damaged bytes. Empty if they cannot be read. */
@@ -29,34 +48,56 @@ export interface BlockLayout {
 }
 
 export function rebuildBlock(layout: BlockLayout, revisions: Revisions): BlockCandidate | undefined {
-  const { range, dropped, onDisk } = layout;
-  const exact = encodeBlock(layout, revisions.rows.slice(0, dropped.length));
-  if (exact !== undefined) {
-    // The rebuilt block is proven correct if its checksum or its rows match what is left on disk.
-    const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), onDisk.subarray(from, to));
-    if (matches(0, checksumBytes) || matches(blockHeaderBytes)) return { bytes: exact, isProven: true };
-  }
-  // The last block's range is unbounded, so a later row could be mistaken for one that the peer has compacted. Accept
-  // only a dense block, in which each row's revision is known.
-  if (compareRevisions(range.to, endOfRevisions) === 0)
-    return exact && layout.isDense ? { bytes: exact, isProven: false } : undefined;
+  const { range, sizeBytes, isDense, dropped } = layout;
   const { rows, isComplete } = revisions;
-  if (exact !== undefined && rows.length === dropped.length) return { bytes: exact, isProven: false };
+  const exact = encodingsOf(layout, rows.slice(0, dropped.length));
+  const proven = exact.map((bytes) => prove(layout, bytes)).find((bytes) => bytes !== undefined);
+  if (proven !== undefined) return { bytes: proven, isProven: true };
+  const unproven = (bytes: Bytes | undefined) => bytes && { bytes, isProven: false };
+  // In a dense block, each row's revision is known. In another, equal sizes must confirm that the rows are the same.
+  const sameSize = exact.find(({ length }) => length === sizeBytes);
+  const same = sameSize ?? (isDense ? fitted(layout, exact.find(isZstdBlock)) : undefined);
+  // The last block's range is unbounded, so a later row could be mistaken for one that the peer has compacted.
+  if (compareRevisions(range.to, endOfRevisions) === 0) return isDense ? unproven(same) : undefined;
+  if (same !== undefined && rows.length === dropped.length) return unproven(same);
   // All members drop the same rows in the same order, so equal counts of live rows imply equal rows.
   const live = rows.filter(({ isDropped }) => !isDropped);
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
-  const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
-  const paddedAs = (variant: BlockLayout) => encodeBlock(variant, withPadding(variant, live), variant.sizeBytes);
-  // Even in a compressed file, an incompressible block is stored uncompressed.
-  const padded = fits ? (paddedAs(layout) ?? paddedAs({ ...layout, compressor: undefined })) : undefined;
-  return padded && { bytes: padded, isProven: false };
+  if (!hasRange || live.length !== dropped.filter((isDropped) => !isDropped).length) return undefined;
+  const spareBytes = sizeBytes - sizeOf(live) - (dropped.length - live.length) * rowHeaderBytes;
+  const [plain] = encodingsOf({ ...layout, dictionary: undefined }, withPlaceholders(layout, live, spareBytes));
+  if (plain?.length === sizeBytes) return unproven(plain);
+  const [, compressed] = encodingsOf(layout, withPlaceholders(layout, live, 0));
+  return unproven(fitted(layout, compressed));
+}
+
+const isZstdBlock = (block: Bytes): boolean => kindAt(byteView(block).view, 0) === blockKind.zstd;
+
+/** Returns the block to store, if what is left on disk confirms the rows of `block`. */
+function prove(layout: BlockLayout, block: Bytes): Bytes | undefined {
+  const { sizeBytes, onDisk, dictionary } = layout;
+  const matches = (from: number, to?: number) => equalBytes(block.subarray(from, to), onDisk.subarray(from, to));
+  if (block.length === sizeBytes && (matches(0, checksumBytes) || matches(blockHeaderBytes))) return block;
+  if (!isZstdBlock(block) || onDisk.length < contentAt.zstd) return undefined;
+  if (Summary.at(byteView(block).view, 0).equals(Summary.at(byteView(onDisk).view, 0))) return fitted(layout, block);
+  // If only the header is damaged, the old content is valid under the new one.
+  const joined = onDisk.slice();
+  joined.set(block.subarray(0, contentAt.zstd));
+  seal(joined, blockKind.zstd);
+  const isValid = joined.length === sizeBytes && new Block().openStored(byteView(joined), 0, sizeBytes, dictionary);
+  return isValid ? joined : undefined;
+}
+
+/** Pads a compressed block to the old size. Only in a zstd file may it be larger, and then needs a new file. */
+function fitted({ sizeBytes, dictionary }: BlockLayout, block: Bytes | undefined): Bytes | undefined {
+  if (block === undefined || (block.length > sizeBytes && dictionary?.codec.name !== 'zstd')) return undefined;
+  return padded(block, sizeBytes);
 }
 
 /** Fills in placeholders for dropped rows. They are never read, but keep the live rows at their positions. */
-function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockLayout, live: readonly Row[]): Row[] {
+function withPlaceholders({ range, isDense, dropped }: BlockLayout, live: readonly Row[], spareBytes: number): Row[] {
   const rows: Row[] = [];
   const remaining = [...live];
-  const spareBytes = compressor ? 0 : sizeBytes - sizeOf(live) - (dropped.length - live.length) * rowHeaderBytes;
   for (const [at, isDropped] of dropped.entries()) {
     const last = rows.at(-1);
     const position = last === undefined ? range.from : isDense ? { main: last.main + 1, sub: 0 } : successorOf(last);
@@ -69,18 +110,17 @@ function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockLa
 const sizeOf = (rows: readonly Row[]): number =>
   rows.reduce((bytes, { value }) => bytes + rowHeaderBytes + value.length, blockHeaderBytes);
 
-function encodeBlock(
-  { range, sizeBytes, isDense, dropped, compressor }: BlockLayout,
-  rows: readonly Row[],
-  lengthMin = 0,
-): Bytes | undefined {
+/** Returns the rows as a plain block, and as a compressed one if the file has such. None if they contradict the index. */
+function encodingsOf({ range, isDense, dropped, dictionary }: BlockLayout, rows: readonly Row[]): Bytes[] {
   const ascends = rows.every((row, at) => compareRevisions(row, rows[at + 1] ?? range.to) < 0);
   const begins = rows[0] !== undefined && compareRevisions(rows[0], range.from) === 0;
-  if (rows.length !== dropped.length || !begins || !ascends) return undefined;
-  const writer = new BlockWriter(sizeOf(rows));
+  if (rows.length !== dropped.length || !begins || !ascends) return [];
+  const writer = new BlockWriter();
   for (const { main, sub, isTombstone, value } of rows) writer.add(main, sub, isTombstone, value);
-  if (isDense && !writer.isDense) return undefined;
-  writer.finish();
-  const stored = compressor ? packBlock(writer.slab, compressor, lengthMin) : writer.slab;
-  return stored.length === sizeBytes ? stored.slice() : undefined;
+  if (isDense && !writer.isDense) return [];
+  const plain = seal(writer.bytes.slice(), blockKind.plain);
+  const codec = dictionary?.codec;
+  const compressed =
+    codec?.name === 'lz' ? codec.pack(plain) : codec && finish(new BlockPacker().compress(writer, codec));
+  return compressed === undefined ? [plain] : [plain, compressed];
 }

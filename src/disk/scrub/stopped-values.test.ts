@@ -1,14 +1,16 @@
 // Proves: a damaged block is rebuilt from a peer's revisions, whatever the peer's block boundaries, and is confirmed
 // only by its own surviving bytes.
+
 import { deepEqual, equal, fail, ok } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { utf8 } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { decodeRevisions, encodeRevisions, readRevisions } from '../../repair/rebuild/revisions.js';
+import { similarValue } from '../fixtures/blocks.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import { committed, openStoredValues } from '../values/stored-values.js';
 import { StoppedValues } from './stopped-values.js';
@@ -19,8 +21,11 @@ const everything = { from: { main: 0, sub: 0 }, to: { main: last + 1, sub: 0 } }
 const pageOf = (values: ValueStore, range = everything) =>
   readRevisions({ values, revision: last, compactedRevision: 0 }, range);
 
-function fill<Values extends ValueStore>(values: Values, dropped: readonly number[], word = 'right'): Values {
-  for (let main = 2; main <= last; main++) values.append(main, 0, main % 7 === 0, utf8(`${word} ${main}`.repeat(20)));
+/** Returns values that do not shrink. Those of another seed have the same lengths. */
+const noise = (seed: number) => (main: number) => new Random(100 * seed + main).bytes(160);
+
+function fill<Values extends ValueStore>(values: Values, dropped: readonly number[], valueAt = noise(1)): Values {
+  for (let main = 2; main <= last; main++) values.append(main, 0, main % 7 === 0, valueAt(main));
   for (const main of dropped) values.drop(main, 0, main % 7 === 0);
   return values;
 }
@@ -60,7 +65,7 @@ for (const [name, dropped, harm, isProven] of cases) {
       const sent = decodeRevisions(encodeRevisions(pageOf(values, block.range)));
       return sent && block.candidateFrom(sent);
     };
-    equal(from(fill(new MemoryValues(), dropped, 'wrong'))?.isProven, false);
+    equal(from(fill(new MemoryValues(), dropped, noise(2)))?.isProven, false);
     equal(from(fill(new MemoryValues(), [...dropped, 3, last - 1])), undefined);
     const peer = fill(new MemoryValues(), dropped);
     const candidate = from(peer);
@@ -99,14 +104,14 @@ test('a damaged member supplies its other blocks, and can read them without its 
 test('blocks of a compressed file are rewritten, and one copy of its dictionary from the other', async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'stopped-'));
   t.after(() => rmSync(folder, { recursive: true }));
-  const word = 'right'.repeat(20);
-  const values = fill(openStoredValues(folder, options), [2], word);
+  const valueAt = (main: number) => similarValue(`${main}`);
+  const values = fill(openStoredValues(folder, options), [2], valueAt);
   await new Promise((resolve) => values.defragment(resolve));
   values.drop(4, 0, false);
   await committed(values);
   const { path, index } = values.files?.all[0] ?? fail();
   await values.close();
-  const [intact, peer] = [readFileSync(path), fill(new MemoryValues(), [2, 4], word)];
+  const [intact, peer] = [readFileSync(path), fill(new MemoryValues(), [2, 4], valueAt)];
   const examine = async (...harmed: number[]) => {
     if (harmed.length > 0)
       writeFileSync(
@@ -119,7 +124,7 @@ test('blocks of a compressed file are rewritten, and one copy of its dictionary 
   };
   const lost = await examine(20, index.dictionaryBytes - 1);
   deepEqual([lost.damage?.path, lost.damagedBlocks], [path, []]);
-  const proofs = (await examine(20, index.offsetOf(0) + 14, index.offsetOf(3) + 14)).damagedBlocks.map((block) => {
+  const proofs = (await examine(20, index.offsetOf(0) + 24, index.offsetOf(3) + 24)).damagedBlocks.map((block) => {
     const candidate = block.candidateFrom(pageOf(peer, block.range));
     ok(candidate && block.rewrite(candidate.bytes));
     return candidate.isProven;

@@ -1,8 +1,8 @@
 /** Reads and repairs the value files of a halted member, bypassing the page cache. */
 
 import { basename, join } from 'node:path';
-import { type ByteView, byteView } from '../../base/byte-view.js';
-import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
+import { byteView } from '../../base/byte-view.js';
+import { type Bytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
@@ -19,17 +19,19 @@ import {
 } from '../../repair/rebuild/revisions.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
 import { withFileNow } from '../io.js';
-import { Compressor } from '../migrations/lz.js';
 import { nodeIo } from '../node-io.js';
 import { makeDurableFolders } from '../os/make-folders.js';
 import { codeOf } from '../platform.js';
-import { Block, blockHeaderBytes, dictionaryIn, isIntact, storedBytesAt } from '../values/block.js';
+import { Block } from '../values/block.js';
+import { blockHeaderBytes, storedBytesAt } from '../values/block-format.js';
 import { catalogIn } from '../values/catalog-entries.js';
+import { type Dictionary, decodeDictionary, dictionaryIn, noDictionary } from '../values/dictionary.js';
 import { type ListedFile, StoppedCatalog } from '../values/stopped-catalog.js';
 import { valueFileName } from '../values/value-file.js';
 import { rebuildBlock } from './damaged-block.js';
 import { UncachedFile } from './direct-reader.js';
 import { damageCodes } from './file-check.js';
+import { replaceBlock } from './resized-block.js';
 
 /** The limit on damaged blocks. This many take about 10 MB to track, and minutes to rewrite. */
 const damagedBlocksMax = 32_768;
@@ -57,8 +59,10 @@ export class StoppedValues implements ExaminedValues {
   /** The value files in revision order. Undefined if there is no readable catalog. */
   #files: readonly ListedFile[] | undefined;
   readonly #block = new Block();
+  /** Locates each damaged block that has not been rewritten. */
+  readonly #unrepaired = new Set<() => BlockRef>();
   #openFile: UncachedFile | undefined;
-  #dictionary: { readonly file: ListedFile; readonly found: ByteView | undefined } | undefined;
+  #dictionary: { readonly file: ListedFile; readonly found: Dictionary | undefined } | undefined;
   /** True if a file has lost its compression dictionary, without which its blocks cannot be rebuilt. */
   #isDictionaryLost = false;
 
@@ -137,14 +141,14 @@ export class StoppedValues implements ExaminedValues {
   *#rowsWithoutCatalog(): Generator<Row> {
     for (const name of tryIo(() => this.io.listNow(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
-      let dictionary: ByteView | undefined;
+      let dictionary: Dictionary = noDictionary;
       for (let offset = 0; name.endsWith('.values');) {
         const head = tryIo(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
         const length = head === undefined ? 0 : storedBytesAt(byteView(head).view, 0);
         if (length <= blockHeaderBytes || length > blockBytesLimit) break;
         const read = (end: number) => tryIo(() => this.#read({ path, offset, end })) ?? noBytes;
-        if (offset === 0) dictionary = dictionaryIn(read(2 * length));
-        const end = offset === 0 && dictionary ? 2 * length : offset + length;
+        if (offset === 0) dictionary = dictionaryIn(read(2 * length)) ?? noDictionary;
+        const end = offset === 0 && dictionary !== noDictionary ? 2 * length : offset + length;
         yield* rowsIn(read(end), dictionary, []) ?? [];
         offset = end;
       }
@@ -174,18 +178,19 @@ export class StoppedValues implements ExaminedValues {
   async #examineFile(file: ListedFile): Promise<boolean> {
     const before = this.damagedBlocks.length;
     for (const copy of file.index.dictionaryCopies) {
-      const ref = { ...this.#locate(file, 0), ...copy };
-      if (this.#isIntact(ref)) continue;
-      const bytes = this.#readIntactDictionary(file);
+      const locate = () => ({ ...this.#locate(file, 0), ...copy });
+      if (this.#isIntact(locate())) continue;
+      const bytes = this.#dictionaryOf(file)?.stored;
       this.#isDictionaryLost ||= bytes === undefined;
       if (bytes === undefined) return false;
-      this.damagedBlocks.push({ ...this.#damagedBlock(ref), candidateFrom: () => ({ bytes, isProven: true }) });
+      this.damagedBlocks.push({ ...this.#damagedBlock(locate), candidateFrom: () => ({ bytes, isProven: true }) });
     }
-    for (let number = 0, yieldAt = 0; number < file.index.count; number++) {
+    for (let number = 0, unpackedBytes = windowBytes; number < file.index.count; number++) {
       if (this.damagedBlocks.length > damagedBlocksMax) return false;
       const ref = this.#locate(file, number);
-      if (ref.offset >= yieldAt) yieldAt = await this.io.nextTurn().then(() => ref.offset + windowBytes);
-      if (!this.#isIntact(ref)) this.damagedBlocks.push(this.#damagedBlock(ref));
+      if (unpackedBytes >= windowBytes) unpackedBytes = await this.io.nextTurn().then(() => 0);
+      if (!this.#isIntact(ref)) this.damagedBlocks.push(this.#damagedBlock(() => this.#locate(file, number)));
+      unpackedBytes += Math.max(ref.end - ref.offset, this.#block.end - this.#block.start);
     }
     return this.damagedBlocks.length === before;
   }
@@ -197,7 +202,7 @@ export class StoppedValues implements ExaminedValues {
       const isDictionary = offset < file.index.dictionaryBytes;
       if (
         isDictionary
-          ? isIntact(stored, 0, end - offset)
+          ? decodeDictionary(stored.bytes) !== undefined
           : this.#block.openStored(stored, 0, end - offset, this.#dictionaryOf(file))
       )
         return true;
@@ -208,18 +213,14 @@ export class StoppedValues implements ExaminedValues {
     }
   }
 
-  /** Returns an intact copy of the dictionary. Reads each copy separately, because one may be on a bad sector. */
-  #readIntactDictionary(file: ListedFile): Bytes | undefined {
-    const copies = file.index.dictionaryCopies.map((copy) =>
-      tryIo(() => this.#read({ ...copy, path: this.#pathOf(file) })),
-    );
-    return copies.find((bytes) => bytes && isIntact(byteView(bytes), 0, bytes.length))?.slice();
-  }
-
-  #dictionaryOf(file: ListedFile): ByteView | undefined {
+  /** Decodes an intact copy of the dictionary. Reads each copy separately, because one may be on a bad sector. */
+  #dictionaryOf(file: ListedFile): Dictionary | undefined {
+    if (file.index.dictionaryBytes === 0) return noDictionary;
     if (this.#dictionary?.file !== file) {
-      const copy = this.#readIntactDictionary(file);
-      this.#dictionary = { file, found: copy && dictionaryIn(concatBytes([copy, copy])) };
+      const copies = file.index.dictionaryCopies.map((copy) =>
+        decodeDictionary(tryIo(() => this.#read({ ...copy, path: this.#pathOf(file) })) ?? noBytes),
+      );
+      this.#dictionary = { file, found: copies.find((copy) => copy !== undefined) };
     }
     return this.#dictionary.found;
   }
@@ -231,39 +232,60 @@ export class StoppedValues implements ExaminedValues {
     this.damage ??= { cause: 'values', path, error, isReadError: code !== undefined && code !== 'ENOENT' };
   }
 
-  #damagedBlock(ref: BlockRef): DamagedBlock {
-    const { file, number, path, offset, end, range } = ref;
-    const readStored = () => tryIo(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
-    const layout = { range, sizeBytes: end - offset, isDense: file.index.isDense(number) };
-    const rewrite = (bytes: Bytes) => {
-      const old = readStored();
-      const { io } = this;
-      const writeDurably = (to: string, content: Bytes, at: number) =>
-        withFileNow(io, to, 'create', (target) => {
-          target.writeNow(content, at);
-          target.syncNow();
-        });
-      makeDurableFolders(this.#backupFolder, io);
-      if (old.some((byte) => byte !== 0)) writeDurably(join(this.#backupFolder, `${basename(path)}.${offset}`), old, 0);
-      writeDurably(path, bytes, offset);
-      io.syncFolderNow(this.#folder);
-      this.#openFile = undefined;
-      return equalBytes(readStored(), bytes);
-    };
+  /** The block is located at each use, because the repair of another may move it to a new file. */
+  #damagedBlock(locate: () => BlockRef): DamagedBlock {
+    const { file, number, range } = locate();
     // A failed write is not retried. The files are replaced entirely instead.
     let isWritable = true;
+    this.#unrepaired.add(locate);
     return {
       range,
       candidateFrom: (revisions) => {
-        const dictionary = this.#dictionaryOf(file);
-        const compressor = dictionary && new Compressor(dictionary.bytes);
-        return rebuildBlock({ ...layout, compressor, dropped: droppedFlagsOf(ref), onDisk: readStored() }, revisions);
+        const ref = locate();
+        const isPlain = file.index.dictionaryBytes === 0 && file.plainBytes === file.length;
+        const dictionary = isPlain ? undefined : this.#dictionaryOf(file);
+        const layout = { range, sizeBytes: ref.end - ref.offset, isDense: file.index.isDense(number), dictionary };
+        return rebuildBlock({ ...layout, dropped: droppedFlagsOf(ref), onDisk: this.#readAgain(ref) }, revisions);
       },
-      rewrite(bytes) {
-        isWritable &&= tryIo(() => rewrite(bytes)) === true;
+      rewrite: (bytes) => {
+        isWritable &&=
+          tryIo(() => this.#rewrite(locate(), bytes)) === true && equalBytes(this.#readAgain(locate()), bytes);
+        if (isWritable) this.#unrepaired.delete(locate);
         return isWritable;
       },
     };
+  }
+
+  /** Reads a block past all caches. Returns no bytes if that fails. */
+  #readAgain({ path, offset, end }: BlockRef): Bytes {
+    return tryIo(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
+  }
+
+  #rewrite(ref: BlockRef, bytes: Bytes): true {
+    const { io } = this;
+    const { file, number, path, offset, end } = ref;
+    const old = this.#readAgain(ref);
+    const writeDurably = (to: string, content: Bytes, at: number) =>
+      withFileNow(io, to, 'create', (target) => {
+        target.writeNow(content, at);
+        target.syncNow();
+      });
+    makeDurableFolders(this.#backupFolder, io);
+    if (old.some((byte) => byte !== 0)) writeDurably(join(this.#backupFolder, `${basename(path)}.${offset}`), old, 0);
+    this.#openFile = undefined;
+    if (bytes.length === end - offset) {
+      writeDurably(path, bytes, offset);
+      io.syncFolderNow(this.#folder);
+      return true;
+    }
+    const damaged = [...this.#unrepaired].map((locate) => locate()).filter((other) => other.file === file);
+    const read = (from: number, to: number) => {
+      const other = damaged.find((each) => each.offset === from);
+      return other === undefined ? this.#read({ path, offset: from, end: to }) : this.#readAgain(other);
+    };
+    // Update the entry in place, because the other damaged blocks refer to it.
+    Object.assign(file, replaceBlock(io, this.#folder, { file, number, bytes, read }));
+    return true;
   }
 
   /** Yields the blocks, starting with the one that may contain `from`. */
@@ -319,7 +341,7 @@ function droppedFlagsOf({ file, number }: BlockRef): boolean[] {
   return Array.from(flags.subarray(index.rowsBefore(number), end), Boolean);
 }
 
-function rowsIn(bytes: Bytes, dictionary: ByteView | undefined, dropped: readonly boolean[]): Row[] | undefined {
+function rowsIn(bytes: Bytes, dictionary: Dictionary | undefined, dropped: readonly boolean[]): Row[] | undefined {
   const block = new Block();
   if (!block.openStored(byteView(bytes), 0, bytes.length, dictionary)) return undefined;
   const rows: Row[] = [];

@@ -1,9 +1,17 @@
-/** Checks the blocks of value files. Files only grow, so the blocks that were written before a check do not change. */
+/**
+ * Checks the blocks of value files, by unpacking each and comparing its rows with its summary. Files only grow, so the
+ * blocks that were written before a check do not change.
+ */
 import { byteView } from '../../base/byte-view.js';
-import { isIntact } from '../values/block.js';
+import type { Io } from '../io.js';
+import { Block } from '../values/block.js';
+import { type Dictionary, decodeDictionary, noDictionary } from '../values/dictionary.js';
 import type { StoredValues } from '../values/stored-values.js';
 import type { ValueFile } from '../values/value-file.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
+
+/** The bytes to unpack per turn. One read may hold a thousand times its size. */
+const unpackedSliceBytes = 512 << 10;
 
 /** Yields a check per value file. Skips files created later, because a busy member may outpace the scrub. */
 export function* valueChecks(values: StoredValues): Generator<FileCheck> {
@@ -15,17 +23,20 @@ export function* valueChecks(values: StoredValues): Generator<FileCheck> {
     if (valueFile === undefined) return;
     checked.add(valueFile);
     const isInUse = () => values.files === files && files.all.includes(valueFile);
-    yield { path: valueFile.path, isInUse, run: (read) => checkBlocks(valueFile, read) };
+    yield { path: valueFile.path, isInUse, run: (read) => checkBlocks(values.io, valueFile, read) };
     if (valueFile === last || valueFile === files.last) return;
   }
 }
 
-async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string | undefined> {
+async function checkBlocks(io: Io, valueFile: ValueFile, read: ReadFile): Promise<string | undefined> {
   const { index, writtenBytes } = valueFile;
-  for (const { offset, end } of index.dictionaryCopies) {
-    const bytes = await read(offset, end - offset);
-    if (!isIntact(byteView(bytes), 0, bytes.length)) return `bytes ${offset} to ${end} are damaged`;
+  const block = new Block();
+  let dictionary: Dictionary | undefined = noDictionary;
+  for (const { offset, end } of writtenBytes > 0 ? index.dictionaryCopies : []) {
+    dictionary = decodeDictionary(await read(offset, end - offset));
+    if (dictionary === undefined) return `bytes ${offset} to ${end} are damaged`;
   }
+  let unpackedBytes = 0;
   const isWritten = (number: number) => number < index.count && index.offsetOf(number) < writtenBytes;
   for (let from = 0; isWritten(from);) {
     const start = index.offsetOf(from);
@@ -36,7 +47,10 @@ async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string
     for (; from < to; from++) {
       const [offset, end] = [index.offsetOf(from), valueFile.endOf(from)];
       if (end - start > bytes.length) return `bytes ${start + bytes.length} to ${writtenBytes} are missing`;
-      if (!isIntact(stored, offset - start, end - start)) return `bytes ${offset} to ${end} are damaged`;
+      if (!block.openStored(stored, offset - start, end - start, dictionary))
+        return `bytes ${offset} to ${end} are damaged`;
+      unpackedBytes += block.end - block.start;
+      if (unpackedBytes >= io.scaled(unpackedSliceBytes)) unpackedBytes = await io.nextTurn().then(() => 0);
     }
   }
   return undefined;

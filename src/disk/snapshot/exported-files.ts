@@ -7,7 +7,7 @@ import { byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { damagedBytes } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
-import { isIntact } from '../values/block.js';
+import { isIntact } from '../values/block-format.js';
 import { hasBit } from '../values/block-index.js';
 import { entriesOfUpdate } from '../values/catalog.js';
 import { updateOf, type ValueFileUpdate } from '../values/changes.js';

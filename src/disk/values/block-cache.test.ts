@@ -5,8 +5,9 @@ import { type TestContext, test } from 'node:test';
 import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
-import { Decompressor } from '../migrations/lz.js';
-import { Block, blockBytesMax, packedBlock } from './block.js';
+import { Zstd } from '../zstd.js';
+import { Block } from './block.js';
+import { blockBytesMax } from './block-format.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const [cacheBytes, valueBytes] = [4 << 20, 256];
@@ -25,12 +26,11 @@ async function compressedStore(t: TestContext, count: number) {
   ok(values.diskBytes < (count * valueBytes) / 2, 'the values are compressed');
   const random = new Random(1);
   const readAll = () => {
-    const fill = t.mock.method(Decompressor.prototype, 'fill');
+    const fill = t.mock.method(Zstd.prototype, 'unpack');
     for (const main of random.shuffle(mains)) deepEqual(values.get(main, 0), valueAt(main));
-    const lengths = fill.mock.calls.map(({ arguments: [, start, end] }) => end - start);
+    const lengths = fill.mock.calls.map(({ arguments: [, , , , from, to] }) => to - from);
     fill.mock.restore();
-    // The dictionary is unpacked too.
-    return lengths.filter((length) => length <= 4096);
+    return lengths;
   };
   return { values, readAll };
 }
@@ -38,7 +38,7 @@ async function compressedStore(t: TestContext, count: number) {
 test('small values are unpacked in small blocks, and once if they fit into the cache', async (t) => {
   const { values, readAll } = await compressedStore(t, (0.75 * cacheBytes) / valueBytes);
   const longest = Math.max(...readAll());
-  ok(longest > 0 && longest < 2048, `a block of ${longest} bytes`);
+  ok(longest > 0 && longest <= blockBytesMax, `a block of ${longest} bytes`);
   equal(readAll().length, 0);
   await values.close();
 });
@@ -53,12 +53,13 @@ test('values that exceed the cache are read correctly', async (t) => {
 for (const kind of ['plain', 'compressed']) {
   test(`large ${kind} values that are read in turn are loaded twice`, async (t) => {
     const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
-    const large = [2, 3, 4].map((main) => ({ main, value: new Uint8Array(500_000).fill(main) }));
+    const contentOf = (main: number) =>
+      kind === 'plain' ? new Random(main).bytes(500_000) : new Uint8Array(500_000).fill(main);
+    const large = [2, 3, 4].map((main) => ({ main, value: contentOf(main) }));
     values.append(1, 0, false, valueAt(1));
     for (const { main, value } of large) values.append(main, 0, false, value);
     await committed(values);
     values.drop(1, 0, false);
-    if (kind === 'compressed') await defragmented(values);
     equal(values.diskBytes < 500_000, kind === 'compressed');
     const loads = t.mock.method(Block.prototype, 'openStored');
     for (let round = 0; round < 10; round++)
@@ -67,31 +68,3 @@ for (const kind of ['plain', 'compressed']) {
     await values.close();
   });
 }
-
-test('blocks stay large if smaller ones would lose the repeats between rows', async () => {
-  // Ten tasks at a time each report their progress twenty times.
-  const progressAt = (main: number) => {
-    const task = new Random(10 * Math.floor(main / 200) + (main % 10));
-    return utf8(`${Buffer.from(task.bytes(96)).toString('base64')} step ${main % 200}`);
-  };
-  // All but every `spacing`th row are dropped.
-  const diskBytesWith = async (wholeBytesMin: number, spacing: number) => {
-    const usual = packedBlock.wholeBytesMin;
-    packedBlock.wholeBytesMin = wholeBytesMin;
-    const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
-    const mains = Array.from({ length: 10_000 * spacing }, (_, at) => at + 1);
-    for (const main of mains) values.append(main, 0, false, progressAt(Math.floor(main / spacing)));
-    await committed(values);
-    for (const main of mains) if (main === 1 || main % spacing !== 0) values.drop(main, 0, false);
-    await defragmented(values);
-    const { diskBytes } = values;
-    await values.close();
-    packedBlock.wholeBytesMin = usual;
-    return diskBytes;
-  };
-  for (const spacing of [1, 8]) {
-    const bytes = await diskBytesWith(packedBlock.wholeBytesMin, spacing);
-    const growth = bytes / (await diskBytesWith(blockBytesMax, spacing));
-    ok(growth <= 1.15, `${growth} times the disk space with a spacing of ${spacing}`);
-  }
-});

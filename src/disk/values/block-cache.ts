@@ -11,13 +11,17 @@ import { type ByteView, byteView } from '../../base/byte-view.js';
 import { noBytes } from '../../base/bytes.js';
 import { damagedBytes } from '../damage.js';
 import type { Io } from '../io.js';
-import { type Block, blockBytesMax, packedBlock } from './block.js';
+import type { Block } from './block.js';
+import { blockBytesMax } from './block-format.js';
 import type { ReadAhead } from './read-ahead.js';
 import { ReadWindows } from './read-windows.js';
 import type { ValueFile } from './value-file.js';
+import { type UnwrittenBlock, unwrittenAt } from './write-blocks.js';
 
 /** The ring is allocated in arenas of this size, as it fills. No block spans two. */
 const arenaBytesMax = 4 << 20;
+/** The table has a slot for this many bytes of the ring. */
+const bytesPerSlot = 1024;
 const empty = -1;
 
 /**
@@ -52,12 +56,13 @@ export class BlockCache {
     io: Io,
     sizeBytes: number,
     private readonly reader: ReadAhead,
+    private readonly unwritten: readonly UnwrittenBlock[],
   ) {
     const ringBytes = io.scaled(Math.max(arenaBytesMax, sizeBytes));
     const arenas = Math.ceil(ringBytes / arenaBytesMax);
     this.#arenaBytes = Math.max(blockBytesMax, Math.ceil(ringBytes / arenas));
     this.#ringBytes = arenas * this.#arenaBytes;
-    this.#slots = Math.ceil(this.#ringBytes / packedBlock.wholeBytesMin);
+    this.#slots = Math.ceil(this.#ringBytes / bytesPerSlot);
     this.#table = new Float64Array(this.#slots * slot.fields);
     this.#windows = new ReadWindows(io, reader);
   }
@@ -156,11 +161,20 @@ export class BlockCache {
     // Avoid `Buffer`: callers copy values with `slice`, and `Buffer.slice` does not copy.
     if (this.#stored.bytes.length < length)
       this.#stored = byteView(new Uint8Array(Math.max(length, 4 * blockBytesMax)));
-    const { bytes } = this.#stored;
-    const isRead =
-      (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||
-      this.reader.readNow(source, bytes, 0, length, offset) === length;
+    const isRead = this.#fetch(source, offset, end, isNear);
     const damageError = () => damagedBytes(source.path, offset, end);
     if (!isRead || !block.openStored(this.#stored, 0, length, source.dictionary, damageError)) throw damageError();
+  }
+
+  /** Copies a block's stored bytes into `#stored`. Returns false if the file is too short. */
+  #fetch(source: ValueFile, offset: number, end: number, isNear: boolean): boolean {
+    const { bytes } = this.#stored;
+    if (offset >= source.writtenBytes) {
+      const block = unwrittenAt(this.unwritten, source, offset);
+      bytes.set(block.slab.subarray(block.start, block.end));
+      return true;
+    }
+    if (isNear && this.#windows.copy(source, offset, end, bytes, 0)) return true;
+    return this.reader.readNow(source, bytes, 0, end - offset, offset) === end - offset;
   }
 }

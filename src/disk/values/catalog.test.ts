@@ -162,7 +162,7 @@ test('a damaged file is rewritten from memory, unless a large value is lost or t
 test('a damaged block index is rewritten from memory', async (t) => {
   const folder = newFolder(t);
   const { store, commit } = openStore(folder);
-  for (let main = 1; main <= 300; main++) store.append(main, 0, false, new Uint8Array(4000));
+  for (let main = 1; main <= 300; main++) store.append(main, 0, false, new Uint8Array(7000));
   await commit();
   const damaged = store.manifest;
   writeFileSync(catalogIn(folder), readFileSync(catalogIn(folder)).fill(1));

@@ -174,12 +174,8 @@ export class Catalog {
     if (update.dropped.length > 0) update.valueFile.dropLists++;
   }
 
-  removeValueFile({ number, index, dropLists }: ValueFile): void {
-    this.#files.change(fileEntryName('S', number), undefined);
-    for (let chunk = 0; chunk * blocksPerChunk < index.count; chunk++)
-      this.#files.change(fileEntryName('I', number, chunk), undefined);
-    for (let sequence = 0; sequence < dropLists; sequence++)
-      this.#files.change(fileEntryName('D', number, sequence), undefined);
+  removeValueFile(valueFile: ValueFile): void {
+    for (const name of entryNamesOf(valueFile)) this.#files.change(name, undefined);
   }
 
   /** Calls `open` for each value file, and loads the file's block index and dropped rows. */
@@ -331,8 +327,16 @@ export class Catalog {
 
 const dropListOf = (rows: readonly number[]): Bytes => new Uint8Array(Uint32Array.from(rows).buffer);
 
+/** The names of all entries that describe a value file. */
+export function entryNamesOf({ number, index, dropLists }: Pick<ValueFile, 'number' | 'index' | 'dropLists'>): Bytes[] {
+  const names = (kind: 'I' | 'D', length: number) => Array.from({ length }, (_, at) => fileEntryName(kind, number, at));
+  return [fileEntryName('S', number), ...names('I', Math.ceil(index.count / blocksPerChunk)), ...names('D', dropLists)];
+}
+
+type IndexedUpdate = Omit<ValueFileUpdate, 'valueFile'> & { readonly valueFile: Pick<ValueFile, 'number' | 'index'> };
+
 /** Returns the catalog entries that record `update`. `dropLists` is the file's current number of drop lists. */
-export function entriesOfUpdate(update: ValueFileUpdate, dropLists: number): [name: Bytes, value: Bytes][] {
+export function entriesOfUpdate(update: IndexedUpdate, dropLists: number): [name: Bytes, value: Bytes][] {
   const { valueFile, fromBlock, blocks, dropped } = update;
   const { number, index } = valueFile;
   const entries: [Bytes, Bytes][] = [];

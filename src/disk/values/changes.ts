@@ -6,9 +6,14 @@
  * A change is sealed once `seal` has assigned it to a commit, which may not have finished yet.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import type { BlockWriter } from './block.js';
+import type { Io } from '../io.js';
+import type { BlockEntry } from './block-writer.js';
+import type { Dictionary } from './dictionary.js';
+import { Slabs } from './slabs.js';
 import type { ValueFile } from './value-file.js';
 import { type UnwrittenBlock, writeBlocksNow } from './write-blocks.js';
+
+const slabBytes = 1 << 20;
 
 /** The state of a value file when a commit was requested, and what that commit adds to the catalog. */
 export interface ValueFileUpdate {
@@ -37,20 +42,26 @@ export class Changes {
   /** An empty block for each file that `spill` has written to, so that the next commit syncs it. */
   #spilled: UnwrittenBlock[] = [];
   #hasSpillFailed = false;
-  #writer: BlockWriter | undefined;
+  readonly #slabs: Slabs;
   #byValueFile = new Map<ValueFile, Change>();
+
+  constructor(io: Io) {
+    this.#slabs = new Slabs(io.scaled(slabBytes));
+  }
 
   /** Blocks that are not in their files yet, in order. This is always the same array, so a view may keep it. */
   get blocks(): readonly UnwrittenBlock[] {
     return this.#blocks;
   }
 
-  /** Adds the block that `writer` has filled to the end of the file. */
-  addBlock(valueFile: ValueFile, writer: BlockWriter): void {
+  /** Adds a copy of a block to the end of the file. See `ValueFile.addBlock`. */
+  addBlock(valueFile: ValueFile, entry: BlockEntry, stored: Bytes, dictionary: Dictionary): void {
     this.#changeOf(valueFile);
-    this.#writer = writer;
-    this.bytes += writer.length;
-    this.#blocks.push(valueFile.addBlock(writer));
+    for (const { offset, bytes } of valueFile.addBlock(entry, stored, dictionary)) {
+      const { slab, start, end } = this.#slabs.add(bytes);
+      this.#blocks.push({ valueFile, offset, slab, start, end });
+      this.bytes += bytes.length;
+    }
   }
 
   drop(valueFile: ValueFile, row: number, bytes: number): void {
@@ -105,7 +116,7 @@ export class Changes {
     const unsealed = this.#blocks.slice(this.#sealedBlocks);
     for (const { valueFile, offset } of unsealed) {
       if (this.#spilled.at(-1)?.valueFile === valueFile) continue;
-      this.#spilled.push({ valueFile, offset, slab: noBytes, view: new DataView(noBytes.buffer), start: 0, end: 0 });
+      this.#spilled.push({ valueFile, offset, slab: noBytes, start: 0, end: 0 });
     }
     // A running commit may still be writing sealed blocks from their slabs, and the first unsealed blocks may share the
     // last of those. If such a slab were recycled, new rows would overwrite bytes on their way to the disk.
@@ -125,7 +136,7 @@ export class Changes {
       const hasUnwrittenBlocks = slab === this.#blocks[0]?.slab;
       if (!hasUnwrittenBlocks) slabs.push(slab);
     }
-    this.#writer?.reuse(slabs);
+    this.#slabs.reuse(slabs);
   }
 
   /** Whether the file has blocks that are not assigned to a commit yet. */

@@ -4,20 +4,19 @@
  * The store continues to work during the copy. Only rows whose drop was committed before the copy began are left out.
  * Rows dropped later are marked in the new file when it replaces the old ones.
  */
+import { Budget } from '../../base/tasks/work.js';
+import { Writer } from '../../wire/proto/writer.js';
 import type { Io } from '../io.js';
 import { hasBit } from './block-index.js';
-import type { Piece } from './recode.js';
+import { type RecodeTask, recode, type Source } from './recode.js';
 import type { ValueFile } from './value-file.js';
 import { type RetryWrite, writeWithReserve } from './write-blocks.js';
 
 /** Sync after this many bytes, because a larger sync would delay log syncs. */
 const syncIntervalBytes = 1 << 20;
 
-/** A value file that is being copied, and the rows to leave out. */
-export interface Source {
-  readonly valueFile: ValueFile;
-  readonly omitted: Uint32Array;
-}
+/** The bytes that a copy compresses per turn, which takes about a millisecond. Writes raise that, up to the maximum. */
+export const sliceBytes = { min: 128 << 10, max: 3 << 20 };
 
 /** Rules for choosing files. `isEligible` says which files may be copied now. */
 export interface SelectionRules {
@@ -25,6 +24,8 @@ export interface SelectionRules {
   /** Whether a defragmentation was requested. It also copies files that have only a few dropped rows. */
   readonly isDefragmenting: boolean;
   isEligible(valueFile: ValueFile): boolean;
+  /** Whether the file has data of a dropped row, if only in its dictionary. */
+  hasDroppedData(valueFile: ValueFile): boolean;
   liveBytesOf(valueFile: ValueFile): number;
 }
 
@@ -35,7 +36,7 @@ export function pickAdjacentFiles(valueFiles: readonly ValueFile[], rules: Selec
   for (const valueFile of valueFiles) {
     const live = rules.liveBytesOf(valueFile);
     const isUnderHalfFull = live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2;
-    const isSparse = isUnderHalfFull || (rules.isDefragmenting && valueFile.droppedRows > 0);
+    const isSparse = isUnderHalfFull || (rules.isDefragmenting && rules.hasDroppedData(valueFile));
     const isCandidate = isSparse && rules.isEligible(valueFile);
     if (!isCandidate || liveBytes + live > rules.fileBytes) {
       if (isWorthwhile(files, rules)) return files;
@@ -60,39 +61,44 @@ export function pickSparsest(
 }
 
 /** Merging files always helps. A single file needs enough dropped rows, or a small one would be copied forever. */
-function isWorthwhile(files: readonly ValueFile[], { isDefragmenting, liveBytesOf }: SelectionRules): boolean {
+function isWorthwhile(files: readonly ValueFile[], rules: SelectionRules): boolean {
+  const { isDefragmenting, hasDroppedData, liveBytesOf } = rules;
   if (files.length > 1) return true;
-  return files.some((file) => (isDefragmenting ? file.droppedRows > 0 : liveBytesOf(file) < file.plainBytes / 2));
+  return files.some((file) => (isDefragmenting ? hasDroppedData(file) : liveBytesOf(file) < file.plainBytes / 2));
+}
+
+export interface CopyDeps {
+  readonly io: Io;
+  readonly folder: string;
+  /** The total bytes appended to the store. */
+  readonly appendedBytes: () => number;
+  /** Is called after each slice, and throws to abort the copy. */
+  readonly checkAbort: () => void;
+  readonly retry: RetryWrite | undefined;
 }
 
 /**
- * Copies the live rows into a new file. `checkAbort` is called after each piece, and throws to abort the copy. Resolves
- * to false if nothing was written.
+ * Copies the live rows into a new file, one slice per turn. A slice also covers as many bytes as were appended since the
+ * last one. Otherwise the copy would fall behind a busy member, whose turns are few and long.
  */
-export async function copyLiveRows(
-  io: Io,
-  folder: string,
-  pieces: AsyncIterable<Piece>,
-  into: ValueFile,
-  { checkAbort, retry }: { readonly checkAbort: () => void; readonly retry: RetryWrite | undefined },
-): Promise<boolean> {
-  for await (const { bytes, index, rows, plainBytes } of pieces) {
-    await writeWithReserve(into.file, bytes, into.length, retry);
-    into.index.unpack(index);
-    Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, wasCompressionTried: true });
-    if (into.length - into.writtenBytes >= io.scaled(syncIntervalBytes)) {
-      await into.file.sync();
-      into.writtenBytes = into.length;
-    }
-    checkAbort();
+export async function copyLiveRows(task: RecodeTask, deps: CopyDeps): Promise<void> {
+  const { io, folder, appendedBytes, checkAbort, retry } = deps;
+  const { into } = task;
+  const [output, budget] = [new Writer(), new Budget()];
+  const slices = recode(io, task, output, budget);
+  for (let isDone = false, appended = appendedBytes(); !isDone; checkAbort()) {
+    await io.nextTurn();
+    budget.left = Math.min(io.scaled(sliceBytes.min) + appendedBytes() - appended, io.scaled(sliceBytes.max));
+    appended = appendedBytes();
+    isDone = slices.next().done === true;
+    if (output.at < io.scaled(syncIntervalBytes) && !isDone) continue;
+    await writeWithReserve(into.file, output.bytes.subarray(0, output.at), into.writtenBytes, retry);
+    await into.file.sync();
+    into.writtenBytes = into.length;
+    output.reset();
   }
-  // No piece arrived: the copy was only meant to compress the rows, and they do not compress.
-  if (!into.wasCompressionTried) return false;
   into.index.trim();
-  await into.file.sync();
   await io.syncFolder(folder);
-  into.writtenBytes = into.length;
-  return true;
 }
 
 /**

@@ -1,15 +1,18 @@
 // Proves: a copy of value files that runs out of space, before or during the copy, fails with an error and leaves no
 // file. The store goes on, waits before it tries again by itself, and reclaims the space once the disk allows it.
+
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Random } from '../../base/random.js';
 import { testIo } from '../fixtures/test-io.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const valueBytes = 100_000;
+const noise = new Random(1).bytes(81 * valueBytes);
 
 /** A store with one full file of 8 MB, of which `dropped` values are dropped. */
 async function sparseStore(t: TestContext, dropped: number) {
@@ -27,7 +30,8 @@ async function sparseStore(t: TestContext, dropped: number) {
     ),
   });
   t.after(() => store.close().then(() => rmSync(folder, { recursive: true })));
-  for (let main = 1; main <= 80; main++) store.append(main, 0, false, new Uint8Array(valueBytes).fill(main));
+  for (let main = 1; main <= 80; main++)
+    store.append(main, 0, false, noise.subarray(main * valueBytes, (main + 1) * valueBytes).with(0, main));
   await committed(store);
   for (let main = 1; main <= dropped; main++) store.drop(main, 0, false);
   await committed(store);

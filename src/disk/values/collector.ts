@@ -1,6 +1,5 @@
 /**
- * Reclaims the space of dropped rows by copying adjacent value files into one without them. Copies are compressed, so
- * an idle collector also copies full files just to compress them.
+ * Reclaims the space of dropped rows by copying adjacent value files into one without them.
  *
  *     begin: chooses the files and starts to copy them in the background
  *     install: replaces them with the copy, and removes files without live rows, in one transaction of the catalog
@@ -12,6 +11,9 @@
  * member would restart in the state before the compaction, with that row missing. Both steps therefore run between
  * commits.
  *
+ * Rule: a defragmentation leaves no data of a dropped row. A dictionary holds rows of other files, so it also copies each
+ * file whose dictionary has such a row, and gives it a new one.
+ *
  * Rule: a copy is optional. If it fails, or would fill the disk, it is deleted and the store continues.
  */
 
@@ -20,22 +22,15 @@ import { errorText } from '../../base/error-text.js';
 import type { DiskCounters } from '../../base/metrics/counters.js';
 import { printBytes } from '../../base/text/go-text.js';
 import type { Io } from '../io.js';
-import { codeOf } from '../platform.js';
-import { type DiskReserve, isDiskFull } from '../space/disk-reserve.js';
+import type { DiskReserve } from '../space/disk-reserve.js';
 import { type Backlog, dutyCycleOf, pauseMsOf } from './backlog.js';
 import type { Catalog } from './catalog.js';
 import { type Changes, updateOf } from './changes.js';
-import {
-  copyLiveRows,
-  eachDroppedSince,
-  pickAdjacentFiles,
-  pickSparsest,
-  type SelectionRules,
-  type Source,
-} from './collect.js';
+import { copyLiveRows, eachDroppedSince, pickAdjacentFiles, pickSparsest, type SelectionRules } from './collect.js';
+import { isZstd, noDictionary } from './dictionary.js';
 import type { HeldFiles } from './held-files.js';
-import type { RecodeSource, RecodeTask } from './recode.js';
-import { Recoder } from './recoder.js';
+import type { RecodeTask } from './recode.js';
+import { holdsDroppedRow } from './sample.js';
 import type { ValueFile } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
 
@@ -51,12 +46,9 @@ export interface CollectorDeps {
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
   readonly reserve: DiskReserve | undefined;
-  readonly compression: Compression;
-  readonly mayUseThread: boolean;
   /** The total bytes appended to the store, used to detect writes. */
   readonly appendedBytes: () => number;
-  /** How much the store may still grow before it nears its quota. Files that are kept for views count too. */
-  readonly bytesUntilNearQuota: () => number;
+  readonly isLive: (main: number, sub: number) => boolean;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isNearQuota: () => boolean;
   /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
@@ -64,9 +56,6 @@ export interface CollectorDeps {
   /** Called when a background copy fails. */
   readonly onCopyFailed: (reason: string) => void;
 }
-
-/** `all` compresses every full file. `whenReclaiming` compresses only files that are copied to reclaim space. */
-export type Compression = 'all' | 'whenReclaiming';
 
 /** Called on completion, with a one-line error message if it failed. */
 export type CollectCallback = (error: string | undefined) => void;
@@ -83,29 +72,12 @@ const idleAfterMs = 1000;
 /** The polling interval for new work, which can appear without a commit when space is freed or a view closes. */
 const recheckMs = 5000;
 
-interface Copy {
-  readonly sources: readonly Source[];
-  readonly into: ValueFile;
-  /** The live size of the source files when the copy began. */
-  readonly liveBytes: number;
+interface Copy extends RecodeTask {
   isComplete: boolean;
 }
 
-const isTransientError = (cause: unknown): boolean => isDiskFull(cause) || codeOf(cause) === 'EMFILE';
-
-const awaitsCompression = (file: ValueFile): boolean => !file.isCompressed && !file.wasCompressionTried;
-
-const recodeSourceOf = ({ valueFile: { path, index, length, rows }, omitted }: Source): RecodeSource => ({
-  path,
-  index: index.pack(0, index.count),
-  length,
-  rows,
-  omitted,
-});
-
 export class Collector {
   readonly #deps: CollectorDeps;
-  readonly #recoder: Recoder;
   /** When the last copy ended, and how long it took. */
   #lastCopy = { endedMs: 0, tookMs: 0 };
   /** The last time at which new writes were seen. */
@@ -116,13 +88,12 @@ export class Collector {
   #isStopped = false;
   /** Callbacks of `collectAll` calls that have not finished. */
   #requests: CollectCallback[] = [];
-  /** The files that those calls cover. */
-  readonly #requestedFiles = new Set<ValueFile>();
+  /** The files that those calls cover, and whether the dictionary of each holds a dropped row. */
+  readonly #requestedFiles = new Map<ValueFile, 'unchecked' | 'clean' | 'stale'>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(deps: CollectorDeps) {
     this.#deps = deps;
-    this.#recoder = new Recoder(deps.io, deps.mayUseThread);
   }
 
   get isCopying(): boolean {
@@ -143,7 +114,6 @@ export class Collector {
   async close(): Promise<void> {
     await this.#copying;
     this.#discard();
-    await this.#recoder.close();
   }
 
   #discard(): void {
@@ -154,8 +124,8 @@ export class Collector {
   /** Reclaims even small amounts of space, in all files but the last. Calls `done` when nothing is left to reclaim. */
   collectAll(done: CollectCallback): void {
     this.#requests.push(done);
-    for (const valueFile of this.#deps.valueFiles.all.slice(0, -1)) this.#requestedFiles.add(valueFile);
-    if (this.#copy !== undefined) this.#requestedFiles.add(this.#copy.into);
+    for (const valueFile of this.#deps.valueFiles.all.slice(0, -1)) this.#requestedFiles.set(valueFile, 'unchecked');
+    if (this.#copy !== undefined) this.#requestedFiles.set(this.#copy.into, 'unchecked');
   }
 
   /** Calls the callbacks of all `collectAll` calls. */
@@ -203,16 +173,18 @@ export class Collector {
     return !isCopied && this.#deps.changes.droppedIn(file).length === 0;
   }
 
-  /** Starts copying the next files that are worth reclaiming or compressing. */
+  /** Starts copying the next files that are worth reclaiming. */
   begin(): void {
     if (this.#copy !== undefined || this.#isStopped) return;
     const { io, changes, fileBytes, wake } = this.#deps;
     const isDefragmenting = this.#requests.length > 0;
+    if (isDefragmenting && this.#checkNextDictionary()) return;
     const rules: SelectionRules = {
       fileBytes,
       isDefragmenting,
       isEligible: (valueFile) =>
         this.#isCommitted(valueFile) && (!isDefragmenting || this.#requestedFiles.has(valueFile)),
+      hasDroppedData: (valueFile) => valueFile.droppedRows > 0 || this.#requestedFiles.get(valueFile) === 'stale',
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     };
     const hasRecentWrites = this.#detectRecentWrites();
@@ -220,9 +192,8 @@ export class Collector {
     if (files.length === 0) this.finishRequests();
     // The callbacks may have stopped the collector, or requested a commit.
     if (files.length === 0 && isDefragmenting) return wake();
-    const toCompress = files.length === 0 ? this.#fileToCompress(rules) : undefined;
     this.#cancelRetry?.();
-    if (toCompress === undefined && files.length === 0) {
+    if (files.length === 0) {
       this.#cancelRetry = io.after(recheckMs, wake);
       return;
     }
@@ -234,19 +205,28 @@ export class Collector {
       this.#cancelRetry = io.after(Math.min(delayMs, idleAfterMs), wake);
       return;
     }
-    // Under write load, defer compression, because the surviving rows may soon be dropped too.
-    const isBackgroundReclaim = toCompress === undefined && !isDefragmenting;
-    const skipsCompression = isBackgroundReclaim && hasRecentWrites && !files.some((file) => file.isCompressed);
     try {
-      if (toCompress !== undefined) toCompress.wasCompressionTried = true;
-      this.#startCopy(
-        toCompress ? [toCompress] : files,
-        toCompress ? 'required' : skipsCompression ? 'none' : 'optional',
-        dutyCycle === 1,
-      );
+      this.#startCopy(files);
     } catch (cause) {
-      this.#onCopyError(cause, toCompress !== undefined);
+      this.#onCopyError(cause);
     }
+  }
+
+  /** Checks one file for the running defragmentation, and continues in the next turn. Returns false if none is left. */
+  #checkNextDictionary(): boolean {
+    const { io, valueFiles, isLive, wake } = this.#deps;
+    const file = valueFiles.all.find((each) => this.#requestedFiles.get(each) === 'unchecked');
+    if (file === undefined) return false;
+    try {
+      // A dictionary of format 4 has only rows of its own file.
+      const isStale =
+        file.droppedRows < file.rows && isZstd(file.dictionary) && holdsDroppedRow(file.dictionary, isLive);
+      this.#requestedFiles.set(file, isStale ? 'stale' : 'clean');
+      void io.nextTurn().then(() => this.#isStopped || wake());
+    } catch (cause) {
+      this.#onCopyError(cause);
+    }
+    return true;
   }
 
   #detectRecentWrites(): boolean {
@@ -256,12 +236,10 @@ export class Collector {
   }
 
   get backlog(): Backlog {
-    const { valueFiles, compression } = this.#deps;
-    const backlog = { deadBytes: 0, liveBytes: 0, plainBytes: 0 };
-    for (const file of valueFiles.all) {
+    const backlog = { deadBytes: 0, liveBytes: 0 };
+    for (const file of this.#deps.valueFiles.all) {
       backlog.deadBytes += file.droppedBytes;
       backlog.liveBytes += file.plainBytes - file.droppedBytes;
-      if (compression === 'all' && awaitsCompression(file)) backlog.plainBytes += file.length;
     }
     return backlog;
   }
@@ -290,27 +268,17 @@ export class Collector {
     return Math.round(files.reduce((bytes, file) => bytes + bytesOf(file), 0));
   }
 
-  /**
-   * Picks a file to compress, if the copy fits on the disk. Skips the newest values, which watchers still read.
-   *
-   * If an open view includes the file, the original stays on disk beside its copy, so compressing it takes space at
-   * first. That could make `HeldFiles` evict the view, and abort a snapshot transfer for the sake of optional work.
-   * Such a file is therefore picked only if there is ample space, both on the disk and under the quota.
-   */
-  #fileToCompress({ isEligible, fileBytes }: SelectionRules): ValueFile | undefined {
-    const { valueFiles, compression, heldFiles, counters, freeBytes, bytesUntilNearQuota } = this.#deps;
-    if (compression !== 'all') return undefined;
-    const recent = valueFiles.last.length < fileBytes / 4 ? valueFiles.all.at(-2) : undefined;
-    const mayCompress = (file: ValueFile) => awaitsCompression(file) && isEligible(file);
-    const waiting = valueFiles.all.filter((file) => file !== recent && mayCompress(file));
-    const free = waiting.length === 0 ? 0 : freeBytes();
-    const canKeepBoth = ({ length }: ValueFile) =>
-      length <= bytesUntilNearQuota() && counters.heldBytes + 2 * length <= free / 2;
-    return waiting.find((file) => (heldFiles.isInView(file) ? canKeepBoth(file) : this.#copyBytesOf([file]) <= free));
+  /** Picks the dictionary of the file with the most live data, whose blocks can then be copied as they are. */
+  #dictionaryToKeep(files: readonly ValueFile[]): RecodeTask['dictionary'] {
+    const { changes } = this.#deps;
+    const largest = files.reduce((a, b) => (changes.liveBytesOf(b) > changes.liveBytesOf(a) ? b : a));
+    if (largest.droppedRows === largest.rows || this.#requestedFiles.get(largest) === 'stale') return undefined;
+    const { dictionary } = largest;
+    return dictionary !== noDictionary && isZstd(dictionary) ? dictionary : undefined;
   }
 
-  #startCopy(files: readonly ValueFile[], compression: RecodeTask['compression'], isUrgent: boolean): void {
-    const { io, folder, valueFiles, changes, wake, reserve } = this.#deps;
+  #startCopy(files: readonly ValueFile[]): void {
+    const { io, folder, valueFiles, changes, wake, reserve, appendedBytes } = this.#deps;
     const startedMs = io.nowMs();
     const liveBytes = Math.round(files.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
     const neededBytes = this.#copyBytesOf(files);
@@ -320,24 +288,20 @@ export class Collector {
       valueFile,
       omitted: valueFile.copyDroppedBits(changes.droppedIn(valueFile)),
     }));
-    const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isComplete: false };
+    const dictionary = this.#dictionaryToKeep(files);
+    const copy: Copy = { sources, liveBytes, dictionary, into: valueFiles.create(), isComplete: false };
     this.#copy = copy;
-    const pieces = this.#recoder.run({ sources: sources.map(recodeSourceOf), liveBytes, compression }, isUrgent);
     const checkAbort = () => {
       if (this.#isStopped) throw new Error('the store is closing');
       this.#requireSpace(marginBytes);
     };
-    const onCopied = (isComplete: boolean) => {
-      copy.isComplete = isComplete;
+    const onCopied = () => {
+      copy.isComplete = true;
       this.#lastCopy = { endedMs: io.nowMs(), tookMs: io.nowMs() - startedMs };
-      if (compression === 'none') copy.into.wasCompressionTried = false;
-      if (!isComplete) this.#discard();
     };
-    this.#copying = copyLiveRows(io, folder, pieces, copy.into, {
-      checkAbort,
-      retry: reserve?.retryOptionalWrite.bind(reserve),
-    })
-      .then(onCopied, (cause: unknown) => this.#onCopyError(cause, compression === 'required'))
+    const retry = reserve?.retryOptionalWrite.bind(reserve);
+    this.#copying = copyLiveRows(copy, { io, folder, appendedBytes, checkAbort, retry })
+      .then(onCopied, (cause: unknown) => this.#onCopyError(cause))
       .finally(wake);
   }
 
@@ -348,16 +312,13 @@ export class Collector {
     throw new Error(`no space left on device: copying the values in ${this.#deps.folder} ${sizes}`);
   }
 
-  #onCopyError(cause: unknown, isCompressionOnly: boolean): void {
+  #onCopyError(cause: unknown): void {
     if (isBug(cause)) throw cause;
-    // Let a later attempt compress the file only after a transient error. A damaged file would fail every time.
-    if (isCompressionOnly && isTransientError(cause))
-      for (const { valueFile } of this.#copy?.sources ?? []) valueFile.wasCompressionTried = false;
     this.#discard();
     if (this.#isStopped) return;
     this.#pausedUntilMs = this.#deps.io.nowMs() + failureBackoffMs;
     this.#cancelRetry = this.#deps.io.after(recheckMs, this.#deps.wake);
-    if (this.#requests.length > 0 && !isCompressionOnly) this.finishRequests(errorText(cause));
+    if (this.#requests.length > 0) this.finishRequests(errorText(cause));
     else this.#deps.onCopyFailed(errorText(cause));
   }
 

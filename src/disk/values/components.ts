@@ -2,12 +2,12 @@
  * Opens the files of a value store, and connects the components that work on them in the background. `Committer` makes
  * changes durable. Between two commits, `Collector` reclaims space and the catalog maintains its files.
  */
-import { cacheSizesMax } from '../../member/config/memory-plan.js';
 import type { DiskReserve } from '../space/disk-reserve.js';
+import { Appender } from './appender.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog } from './catalog.js';
 import { Changes } from './changes.js';
-import { Collector, type CollectorDeps, type Compression } from './collector.js';
+import { Collector, type CollectorDeps } from './collector.js';
 import { Committer } from './committer.js';
 import { ReadAhead } from './read-ahead.js';
 import { ValueFiles } from './value-files.js';
@@ -17,8 +17,6 @@ export interface ComponentOptions {
   readonly onFatal: (error: unknown) => void;
   /** Called when copying value files or checkpointing the catalog fails. Both reclaim space, and are retried later. */
   readonly onCollectFailed?: (reason: string) => void;
-  /** Which files are compressed. Default: `whenReclaiming`. */
-  readonly compression?: Compression;
   /** The memory that is left for the page cache. Without it, nothing is read ahead. */
   readonly pageCacheBytes?: (() => number) | undefined;
   /** The disk reserve. Without one, a full disk is fatal. */
@@ -27,13 +25,14 @@ export interface ComponentOptions {
 
 /** The parts of the store that survive `StoredValues.replace`, and accessors for its size. */
 type ComponentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'heldFiles' | 'counters'> &
-  Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'bytesUntilNearQuota' | 'isNearQuota'>;
+  Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'isLive' | 'isNearQuota'>;
 
 /** The store's open files and the components that use them. `StoredValues.replace` creates a new set. */
 export interface StoreComponents {
   readonly catalog: Catalog;
   readonly valueFiles: ValueFiles;
   readonly changes: Changes;
+  readonly appender: Appender;
   readonly committer: Committer;
   readonly collector: Collector;
   readonly readAhead: ReadAhead;
@@ -42,7 +41,7 @@ export interface StoreComponents {
 
 export function openComponents(options: ComponentOptions, cacheBytes: number, deps: ComponentDeps): StoreComponents {
   const { io, folder, heldFiles, counters } = deps;
-  const { reserve, onFatal, onCollectFailed: failed = () => {}, compression = 'whenReclaiming' } = options;
+  const { reserve, onFatal, onCollectFailed: failed = () => {} } = options;
   const catalog: Catalog = new Catalog(folder, {
     io,
     reserve,
@@ -60,7 +59,8 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     catalog.close();
     throw cause;
   }
-  const changes = new Changes();
+  const changes = new Changes(io);
+  const appender = new Appender({ io, fileBytes: deps.fileBytes, valueFiles, changes });
   const betweenCommits = async () => {
     await collector.install();
     if (!collector.isStopped) await catalog.maintain();
@@ -76,16 +76,12 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     valueFiles,
     changes,
     reserve,
-    compression,
-    // A thread takes about 30 MB, so use one only with a memory limit of 1 GiB or more. The cache size stands in for
-    // the limit, with which it scales.
-    mayUseThread: cacheBytes >= cacheSizesMax.valueBytes / 2,
     wake: () => committer.wake(),
     onCopyFailed: failed,
   });
   const readAhead = new ReadAhead(io, valueFiles, options.pageCacheBytes ?? (() => 0));
-  const cache = new BlockCache(io, cacheBytes, readAhead);
-  return { catalog, valueFiles, changes, committer, collector, readAhead, cache };
+  const cache = new BlockCache(io, cacheBytes, readAhead, changes.blocks);
+  return { catalog, valueFiles, changes, appender, committer, collector, readAhead, cache };
 }
 
 /** Stops the background work, and resolves once no commit or copy is running. The files stay open. */

@@ -3,7 +3,8 @@
 import { byteView } from '../../base/byte-view.js';
 import type { Bytes } from '../../base/bytes.js';
 import { nodeIo } from '../node-io.js';
-import { Block, dictionaryIn, isIntact, readDictionaryBytes } from './block.js';
+import { Block } from './block.js';
+import { decodeDictionary, dictionaryIn, readDictionaryBytes } from './dictionary.js';
 import type { ListedFile } from './stopped-catalog.js';
 
 /** The minimum size of a read. */
@@ -36,7 +37,7 @@ export function* listedBlocks(
     let bytes: Bytes = readDictionaryBytes(file, index.dictionaryBytes);
     const dictionary = dictionaryIn(bytes);
     for (const { offset, end } of index.dictionaryCopies)
-      if (!isIntact(byteView(bytes), offset, end)) onBadCopy?.(offset, end);
+      if (decodeDictionary(bytes.subarray(offset, end)) === undefined) onBadCopy?.(offset, end);
     let from = 0;
     let to = 0;
     for (let number = 0; number < index.count; number++) {

@@ -162,6 +162,14 @@ export class Manifest {
     });
   }
 
+  /** Like `commit`, for a store that is not open. */
+  commitNow(changes: readonly Page[]): void {
+    for (const frame of this.#framesOf(changes)) this.#openFile.writeNow(frame, this.length);
+    this.#openFile.syncNow();
+    this.#openFile.writeNow(this.#header, 0);
+    this.#openFile.syncNow();
+  }
+
   /** Appends the pages without syncing. `read` supplies the large values that are no longer in memory. */
   async append(pages: readonly Page[], retry: RetryWrite | undefined, read?: ReadLarge): Promise<void> {
     for (const frame of this.#framesOf(pages, read)) await writeWithReserve(this.#openFile, frame, this.length, retry);

@@ -1,8 +1,10 @@
 // Proves: files are read ahead only after repeated waits, one at a time, while they fit, and not after the store closes.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { noBytes } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
 import { newFolder, onFatal, small } from '../fixtures/value-stores.js';
 import type { Io, OpenFile } from '../io.js';
 import { nodeIo } from '../node-io.js';
@@ -147,7 +149,7 @@ test('a store reads real files ahead, and closes only after its read has ended',
   };
   const io = { ...nodeIo, nowMs: () => nowMs++, open };
   const store = openStoredValues(newFolder(), { onFatal, ...small, io, pageCacheBytes: () => mib });
-  for (let main = 1; main <= 40; main++) store.append(main, 0, false, new Uint8Array(5000));
+  for (let main = 1; main <= 40; main++) store.append(main, 0, false, new Random(main).bytes(5000));
   await committed(store);
   for (let main = 1; main <= 40; main++) store.get(main, 0);
   while (finishRead === undefined && !t.signal.aborted) await nextTurn();

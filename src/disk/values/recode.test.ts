@@ -1,54 +1,129 @@
-// Proves: a copy pauses inside a large value, while it unpacks, compresses and verifies it, and writes the same file as
-// release 0.3.0 did without pauses.
+// Proves: a copy takes blocks as they are stored where it can, and a large value is compressed over several turns. After a
+// defragmentation, no file holds a dropped value, not even in its dictionary.
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { createHash } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
-import { concatBytes, utf8 } from '../../base/bytes.js';
-import { nodeIo } from '../node-io.js';
-import { BlockWriter } from './block.js';
-import { BlockIndex } from './block-index.js';
-import { type RecodeSource, recodeInSlices } from './recode.js';
+import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { type Bytes, plainBytes, text } from '../../base/bytes.js';
+import { similarValue } from '../fixtures/blocks.js';
+import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
+import { frameBytesMax, Zstd } from '../zstd.js';
+import { dictionaryIn } from './dictionary.js';
+import { listedBlocks } from './listed-blocks.js';
+import { readCatalog } from './stopped-catalog.js';
+import { committed, openStoredValues, type StoredValues } from './stored-values.js';
+import { valueFileName } from './value-file.js';
 
-const [largeBytes, pieceBytes] = [1 << 20, 1 << 16];
-const textOf = (bytes: number) =>
-  utf8(Array.from({ length: bytes / 32 }, (_, n) => `{"name":"web-${(n * n) % 999_983}"}`.padEnd(32)).join(''));
-const values = [64, 3200, largeBytes, 64, 64].map(textOf);
+const options = { onFatal, fileBytes: 400_000 };
+const valueAt = (main: number) => similarValue(`${main}`);
+const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, at) => from + at);
 
-function plainSource(path: string): RecodeSource {
-  const [writer, index] = [new BlockWriter(2 * largeBytes), new BlockIndex()];
-  for (const [row, value] of values.entries()) {
-    index.add(row + 1, 0, writer.start, row, true);
-    writer.add(row + 1, 0, false, value);
-    writer.finish();
+async function fill(store: StoredValues, mains: readonly number[]): Promise<void> {
+  for (const main of mains) store.append(main, 0, false, valueAt(main));
+  await committed(store);
+}
+
+/** The revisions whose values are in the folder's dictionaries, and in its blocks. */
+function revisionsIn(folder: string) {
+  const found = { dictionaries: new Set<number>(), blocks: new Set<number>() };
+  const note = (where: Set<number>, bytes: Bytes) => {
+    for (const [, main] of text(bytes).matchAll(/<(\d+)>/g)) where.add(Number(main));
+  };
+  for (const file of readCatalog(folder)) {
+    const path = join(folder, valueFileName(file.number));
+    const dictionary = dictionaryIn(plainBytes(readFileSync(path)).subarray(0, file.index.dictionaryBytes));
+    ok(dictionary);
+    note(found.dictionaries, dictionary.codec.dictionary);
+    for (const { block } of listedBlocks(path, file))
+      for (; block?.hasRow; block.next()) note(found.blocks, block.value());
   }
-  writeFileSync(path, writer.slab.subarray(0, writer.start));
-  const leftOut = new Uint32Array(1);
-  return { path, index: index.pack(0, index.count), length: writer.start, rows: values.length, omitted: leftOut };
+  return found;
 }
 
-function copy(source: RecodeSource, compression: 'none' | 'required') {
-  const steps = [...recodeInSlices(nodeIo, { sources: [source], liveBytes: largeBytes, compression, pieceBytes })];
-  const pieces = steps.filter((piece) => piece !== undefined);
-  const bytes = concatBytes(pieces.map((piece) => piece.bytes));
-  return { bytes, index: concatBytes(pieces.map(({ index }) => index)), pauses: steps.length - pieces.length };
+function countCompressed(t: TestContext): () => number {
+  const { mock } = t.mock.method(Zstd.prototype, 'compress');
+  return () => mock.calls.reduce((bytes, { arguments: [, start, end] }) => bytes + end - start, 0);
 }
 
-test('a large value is compressed and unpacked in slices', (t) => {
-  const folder = mkdtempSync(join(tmpdir(), 'quorate-recode-'));
-  t.after(() => rmSync(folder, { recursive: true }));
-  const plain = plainSource(join(folder, 'plain'));
-  const packed = copy(plain, 'required');
-  equal(createHash('sha256').update(packed.bytes).digest('hex').slice(0, 16), 'd42541672645ebb4');
-  // The last slice ends without a pause.
-  const pausesMin = largeBytes / pieceBytes - 2;
-  ok(packed.pauses >= 2 * pausesMin, `${packed.pauses} pauses`);
+for (const restarts of [false, true]) {
+  test(`a defragmentation erases dropped values from all dictionaries${restarts ? ', after a restart' : ''}`, async () => {
+    const folder = newFolder();
+    let store = openStoredValues(folder, options);
+    await fill(store, range(1, 1000));
+    // The first file ends when it has supplied a dictionary, which the other files share.
+    const dropped = range(1, store.files?.all[0]?.rows ?? 0);
+    ok(dropped.some((main) => revisionsIn(folder).dictionaries.has(main)));
+    for (const main of dropped) store.drop(main, 0, false);
+    await committed(store);
+    if (restarts) {
+      await store.close();
+      store = openStoredValues(folder, options);
+    }
+    equal(await defragmented(store), undefined);
+    await fill(store, range(1001, 1600));
+    await store.close();
+    const { dictionaries, blocks } = revisionsIn(folder);
+    ok(dictionaries.size > 0);
+    deepEqual(
+      [dropped.filter((main) => dictionaries.has(main) || blocks.has(main)), blocks.size],
+      [[], 1600 - dropped.length],
+    );
+  });
+}
 
-  const path = join(folder, 'packed');
-  writeFileSync(path, packed.bytes);
-  const unpacked = copy({ ...plain, path, index: packed.index, length: packed.bytes.length }, 'none');
-  ok(unpacked.pauses >= pausesMin, `${unpacked.pauses} pauses`);
-  deepEqual(unpacked.bytes, copy(plain, 'none').bytes);
+test('a sample that is not a dictionary yet does not outlive a defragmentation', async () => {
+  const folder = newFolder();
+  const store = openStoredValues(folder, options);
+  await fill(store, range(1, 8));
+  for (const main of range(1, 8)) store.drop(main, 0, false);
+  await defragmented(store);
+  await fill(store, range(9, 300));
+  await store.close();
+  const { dictionaries } = revisionsIn(folder);
+  ok(dictionaries.size > 0 && Math.min(...dictionaries) > 8);
+});
+
+test('a copy compresses only the blocks that lose rows, and an intact store is not copied', async (t) => {
+  const folder = newFolder();
+  const store = openStoredValues(folder, options);
+  await fill(store, range(1, 1000));
+  await defragmented(store);
+  const names = readdirSync(folder);
+  await defragmented(store);
+  deepEqual(readdirSync(folder), names);
+  const { dictionaries } = revisionsIn(folder);
+  const dropped = range(500, 600).filter((main) => main % 40 === 0 && !dictionaries.has(main));
+  for (const main of dropped) store.drop(main, 0, false);
+  const compressedBytes = countCompressed(t);
+  await defragmented(store);
+  equal(store.backlogBytes, 0);
+  ok(compressedBytes() > 0 && compressedBytes() < dropped.length * 12_000, `${compressedBytes()} bytes`);
+  for (const main of range(1, 1000)) deepEqual(store.get(main, 0), dropped.includes(main) ? undefined : valueAt(main));
+  await store.close();
+});
+
+test('a large value is compressed one frame per turn, when it is appended and when it is copied', async (t) => {
+  const store = openStoredValues(newFolder(), { onFatal });
+  const value = Uint8Array.from({ length: 8 * frameBytesMax }, (_, at) => at >> 9);
+  const compressedBytes = countCompressed(t);
+  const mostPerTurn = async () => {
+    const [first, perTurn] = [compressedBytes(), []] as [number, number[]];
+    for (let before = first; before < first + value.length; before = compressedBytes())
+      perTurn.push(await nextTurn().then(() => compressedBytes() - before));
+    return Math.max(...perTurn);
+  };
+  store.append(1, 0, false, Uint8Array.of(1));
+  store.append(2, 0, false, value);
+  ok(compressedBytes() < frameBytesMax);
+  ok((await mostPerTurn()) <= frameBytesMax);
+  await committed(store);
+  // The file gets a dictionary, so the value cannot be copied as it is.
+  await fill(store, range(3, 200));
+  store.drop(1, 0, false);
+  const done = defragmented(store);
+  ok((await mostPerTurn()) <= 2.5 * frameBytesMax);
+  await done;
+  deepEqual(store.get(2, 0), value);
+  await store.close();
 });

@@ -3,11 +3,13 @@
  * skipped without opening them.
  */
 
-import { byteView } from '../../base/byte-view.js';
+import { type ByteView, byteView } from '../../base/byte-view.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import type { ValueVisitor } from '../../mvcc/value-store.js';
+import type { BlockVisitor, ValueVisitor } from '../../mvcc/value-store.js';
 import { damagedBytes } from '../damage.js';
-import { Block, type BlockWriter, rowHeaderBytes } from './block.js';
+import { Block } from './block.js';
+import { blockKind, isIntact, kindAt, rowHeaderBytes, Summary } from './block-format.js';
+import type { BlockWriter } from './block-writer.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
 import { type UnwrittenBlock, unwrittenAt } from './write-blocks.js';
 
@@ -26,6 +28,8 @@ export class ScanReader {
   valueFile: ValueFile;
   rowsBefore = 0;
   hasBlock = true;
+  /** Is offered the summaries of blocks. A block that it takes is not opened. */
+  takeBlock: BlockVisitor | undefined;
   readonly #valueFiles: readonly ValueFile[];
   readonly #unwritten: readonly UnwrittenBlock[];
   readonly #writer: BlockWriter;
@@ -64,7 +68,10 @@ export class ScanReader {
       this.#valueFileAt = this.#valueFiles.indexOf(valueFile);
       this.#blockAt = valueFile.index.find(main, sub);
     }
-    this.#open();
+    const index = valueFile?.index;
+    const isAtFirstRow =
+      index === undefined || (index.mainOf(this.#blockAt) === main && index.subOf(this.#blockAt) === sub);
+    this.#open(isAtFirstRow ? this.takeBlock : undefined);
     if (!this.hasBlock) return;
     this.block.seek(main, sub);
     if (this.block.hasRow) return;
@@ -95,16 +102,6 @@ export class ScanReader {
     this.#buffer = byteView(bytes);
   }
 
-  /** The position of `block` in the index of its file. */
-  get blockNumber(): number {
-    return this.#blockAt;
-  }
-
-  /** The verified checksum of `block`, which must have come from the file. */
-  get storedChecksum(): number {
-    return this.#buffer.view.getUint32(this.valueFile.index.offsetOf(this.#blockAt) - this.#from, true);
-  }
-
   /** Counts the current row of `block` as skipped. */
   skipRow(): void {
     this.#skippedBytes += rowHeaderBytes + this.block.valueLength;
@@ -122,10 +119,44 @@ export class ScanReader {
 
   nextBlock(): void {
     this.#blockAt++;
-    this.#open();
+    this.#open(this.takeBlock);
   }
 
-  #open(): void {
+  /** Opens the next block that has a live row, and that `take` leaves. */
+  #open(take: BlockVisitor | undefined): void {
+    for (; this.#findBlock(); this.#blockAt++) {
+      const { valueFile } = this;
+      const [offset, end] = [valueFile.index.offsetOf(this.#blockAt), valueFile.endOf(this.#blockAt)];
+      const damage = () => damagedBytes(valueFile.path, offset, end);
+      const unwritten = offset < valueFile.writtenBytes ? undefined : unwrittenAt(this.#unwritten, valueFile, offset);
+      const start = unwritten?.start ?? this.#load(valueFile, offset, end);
+      const stored = unwritten === undefined ? this.#buffer : byteView(unwritten.slab);
+      this.rowsBefore = valueFile.index.rowsBefore(this.#blockAt);
+      if (take !== undefined && this.#offer(take, stored, start, start + end - offset)) continue;
+      if (!this.block.openStored(stored, start, start + end - offset, valueFile.dictionary, damage)) throw damage();
+      return;
+    }
+    this.#openWriter();
+  }
+
+  /** Offers the summary of an intact block without dropped rows. Returns whether it was taken. */
+  #offer(take: BlockVisitor, stored: ByteView, start: number, end: number): boolean {
+    const [{ valueFile, rowsBefore }, number] = [this, this.#blockAt];
+    const { index } = valueFile;
+    // The index bounds the revisions of each block but the last.
+    if (number + 1 === index.count || kindAt(stored.view, start) !== blockKind.zstd) return false;
+    if (valueFile.droppedRows > 0)
+      for (let row = index.rowsBefore(number + 1) - 1; row >= rowsBefore; row--)
+        if (valueFile.isDropped(row)) return false;
+    const { checksum, bytes } = Summary.at(stored.view, start);
+    const [firstMain, lastMainMax] = [index.mainOf(number), index.mainOf(number + 1)];
+    if (!take.wants(firstMain, lastMainMax) || !isIntact(stored, start, end)) return false;
+    take.add(checksum, bytes, end - start + this.takeSkippedBytes());
+    return true;
+  }
+
+  /** Moves past blocks without live rows, and past the end of a file. Returns false after the last finished block. */
+  #findBlock(): boolean {
     this.#skipDropped();
     const last = this.#valueFiles.length - 1;
     while (
@@ -136,19 +167,8 @@ export class ScanReader {
       this.#blockAt = 0;
       this.#skipDropped();
     }
-    const valueFile = this.#valueFiles[this.#valueFileAt] as ValueFile;
-    this.valueFile = valueFile;
-    if (this.#blockAt >= valueFile.index.count) {
-      this.#openWriter();
-      return;
-    }
-    const offset = valueFile.index.offsetOf(this.#blockAt);
-    this.rowsBefore = valueFile.index.rowsBefore(this.#blockAt);
-    if (offset < valueFile.writtenBytes) this.#openStored(valueFile, offset);
-    else {
-      const { slab, view, start, end } = unwrittenAt(this.#unwritten, valueFile, offset);
-      this.block.open(slab, view, start, end);
-    }
+    this.valueFile = this.#valueFiles[this.#valueFileAt] as ValueFile;
+    return this.#blockAt < this.valueFile.index.count;
   }
 
   #skipDropped(): void {
@@ -170,18 +190,16 @@ export class ScanReader {
     const writer = this.#writer;
     this.hasBlock = this.#blockAt === this.valueFile.index.count && !writer.isEmpty;
     this.rowsBefore = this.valueFile.rows;
-    this.block.open(writer.slab, writer.view, writer.start, writer.end);
+    writer.open(this.block);
   }
 
-  #openStored(valueFile: ValueFile, offset: number): void {
-    const end = valueFile.endOf(this.#blockAt);
+  /** Brings a block into `#buffer`, and returns where it starts there. */
+  #load(valueFile: ValueFile, offset: number, end: number): number {
     const isBuffered = this.#bufferedFile === valueFile && end <= this.#to && offset >= this.#from;
     if (isBuffered) this.#skippedBytes += Math.max(0, offset - this.#usedTo);
     else this.#read(valueFile, offset, end);
     this.#usedTo = end;
-    const damage = () => damagedBytes(valueFile.path, offset, end);
-    if (!this.block.openStored(this.#buffer, offset - this.#from, end - this.#from, valueFile.dictionary, damage))
-      throw damage();
+    return offset - this.#from;
   }
 
   #read(valueFile: ValueFile, offset: number, end: number): void {

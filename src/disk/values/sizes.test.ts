@@ -7,16 +7,14 @@ import { utf8 } from '../../base/bytes.js';
 import { defragmented, newFolder, onFatal, openSmall, trackRemovals } from '../fixtures/value-stores.js';
 import { committed, openStoredValues } from './stored-values.js';
 
-test('the backlog counts value files until they are compressed', { timeout: 60_000 }, async (t) => {
-  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000, compression: 'all' });
+test('the backlog is the dropped rows that still take space', async () => {
+  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000 });
   for (let main = 1; store.openFiles < 4; main++) store.append(main, 0, false, new Uint8Array(1000).fill(main));
-  ok(store.backlogBytes > 250_000, `${store.backlogBytes}`);
-  await committed(store);
-  // The third file stays as it is while the fourth is nearly empty, because watchers read recent values.
-  const [, , recent, last] = store.files?.all ?? [];
-  ok(recent && last);
-  while (!store.files?.all[1]?.isCompressed && !t.signal.aborted) await new Promise(setImmediate);
-  equal(store.backlogBytes, recent.length + last.length);
+  equal(store.backlogBytes, 0);
+  store.drop(1, 0, false);
+  equal(store.backlogBytes, 1016);
+  await defragmented(store);
+  equal(store.backlogBytes, 0);
   await store.close();
 });
 

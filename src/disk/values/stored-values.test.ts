@@ -11,23 +11,23 @@ import { MemoryValues } from '../../mvcc/memory-values.js';
 import { DamagedFile } from '../damage.js';
 import { contents, defragmented, hex, newFolder, onFatal, openSmall, Pair, small } from '../fixtures/value-stores.js';
 import { recoverReplacement } from './replace-values.js';
+import { Slabs } from './slabs.js';
 import { committed, openStoredValues } from './stored-values.js';
+import { ValueFile } from './value-file.js';
 
-test('values stay intact while the memory of written ones is used again', async () => {
+test('values stay intact while the memory of written ones is used again', async (t) => {
   const store = openStoredValues(newFolder(), { onFatal });
-  const contentOf = (main: number) => new Uint8Array(150_000 + main).fill(main);
-  const memories = new Set<ArrayBufferLike | undefined>();
+  const contentOf = (main: number) => new Random(main).bytes(150_000 + main);
+  const { mock } = t.mock.method(Slabs.prototype, 'add');
   let main = 0;
   for (let round = 0; round < 8; round++) {
     const written = committed(store);
-    for (let i = 0; i < 15; i++) {
-      store.append(++main, 0, false, contentOf(main));
-      memories.add(store.get(main, 0)?.buffer);
-    }
+    for (let i = 0; i < 15; i++) store.append(++main, 0, false, contentOf(main));
     await written;
     for (let each = Math.max(1, main - 35); each <= main; each++)
       ok(Buffer.from(contentOf(each).buffer).equals(store.get(each, 0) ?? utf8('')));
   }
+  const memories = new Set(mock.calls.map(({ result }) => result?.slab));
   ok(memories.size < 12, `${memories.size} slabs for 20 slabs of values`);
   await store.close();
 });
@@ -64,28 +64,23 @@ test('both stores give the same answers, and committed changes survive a restart
 test('compressed files give the same answers and the same size, through drops and restarts', async () => {
   for (const fileBytes of [150_000, 700_000]) {
     const folder = newFolder();
-    const open = (compression: 'all' | 'whenReclaiming') =>
-      openStoredValues(folder, { onFatal, fileBytes, compression });
-    const pair = new Pair(new Random(fileBytes), new MemoryValues(), open('all'));
+    const open = () => openStoredValues(folder, { onFatal, fileBytes });
+    const pair = new Pair(new Random(fileBytes), new MemoryValues(), open());
     const common = pair.random.bytes(500);
     pair.valueFor = (length) => new Uint8Array(Buffer.alloc(3 * length, common)).fill(pair.main, 0, 9);
     const files = () => pair.stored.files?.all ?? [];
     while (files().length < 4) pair.append();
-    const sizeBytes = pair.stored.sizeBytes();
     await committed(pair.stored);
-    // The number of drops is limited, so that enough rows are left however long the compression takes.
-    for (let drops = 0; !files()[1]?.isCompressed; await new Promise((resolve) => setTimeout(resolve, 5)))
-      if (drops++ < 10) pair.drop();
-    ok(statSync(files()[0]?.path ?? '').size < fileBytes / 5);
-    ok(pair.stored.sizeBytes() > 0.9 * sizeBytes, 'the quota counts uncompressed bytes');
-    for (const compression of ['all', 'whenReclaiming', 'all'] as const) {
+    ok(statSync(files()[2]?.path ?? '').size < fileBytes / 5);
+    ok(pair.stored.sizeBytes() > 2 * fileBytes, 'the quota counts uncompressed bytes');
+    for (let restart = 0; restart < 3; restart++) {
       for (let i = 0; i < 50; i++) pair.drop();
       await committed(pair.stored);
       await pair.stored.close();
-      pair.stored = open(compression);
+      pair.stored = open();
       pair.append();
       equal(await defragmented(pair.stored), undefined);
-      ok(files().some((file) => file.isCompressed));
+      ok(files().some((file) => file.length < file.plainBytes / 2));
       for (const { main, sub } of pair.rows) equal(hex(pair.stored.get(main, sub)), hex(pair.plain.get(main, sub)));
       deepEqual(contents(pair.stored), contents(pair.plain));
     }
@@ -93,14 +88,15 @@ test('compressed files give the same answers and the same size, through drops an
   }
 });
 
-test('files that do not compress are not copied', async () => {
-  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000, compression: 'all' });
+test('each value is written once, and random bytes take no more than their size', async (t) => {
+  const store = openStoredValues(newFolder(), { onFatal, fileBytes: 100_000 });
   const pair = new Pair(new Random(1), new MemoryValues(), store);
+  const removals = t.mock.method(ValueFile.prototype, 'remove');
+  pair.valueFor = (length) => pair.random.bytes(2000 + length);
   while (store.openFiles < 4) pair.append();
-  const [first, second] = store.files?.all ?? [];
-  await committed(store);
-  while (!second?.wasCompressionTried) await new Promise(setImmediate);
-  equal(store.files?.all[0], first);
+  for (let turn = 0; turn < 20; turn++) await committed(store).then(() => new Promise(setImmediate));
+  for (const file of store.files?.all ?? []) equal(file.length, file.plainBytes);
+  equal(removals.mock.callCount(), 0);
   await store.close();
 });
 

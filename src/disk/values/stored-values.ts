@@ -1,7 +1,7 @@
 /**
  * The value store on disk: revisions in append-only value files, everything else in the catalog.
  *
- *     append -> block of 4 KiB in memory -> [commit] -> value file, synced -> transaction of the catalog -> done
+ *     append -> block in memory, compressed when full -> [commit] -> value file, synced -> catalog, synced
  *
  * Reads are served from blocks in memory, from a cache of fixed size, or by one read of the file. Files are not
  * memory-mapped, so memory use stays constant. `components.ts` connects the components that commit and reclaim.
@@ -15,23 +15,23 @@ import { errorText } from '../../base/error-text.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
 import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { cacheSizesMax } from '../../member/config/memory-plan.js';
-import type { CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
+import type { BlockVisitor, CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import { makeFolders } from '../os/make-folders.js';
 import { canMoveOpenFiles } from '../platform.js';
-import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
+import { Block } from './block.js';
+import { blockHeaderBytes, rowHeaderBytes } from './block-format.js';
+import type { BlockWriter } from './block-writer.js';
 import type { CollectCallback } from './collector.js';
 import { type ComponentOptions, openComponents, type StoreComponents, stopComponents } from './components.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
 import { ScanReader } from './scan-reader.js';
 import { StoredView } from './stored-view.js';
-import { ValueChecksums } from './value-checksums.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
-import { unwrittenAt } from './write-blocks.js';
 
 export interface StoredValuesOptions extends ComponentOptions {
   /** Default: the operating system. */
@@ -50,7 +50,6 @@ export interface StoredValuesOptions extends ComponentOptions {
 
 /** Above this share of its quota, the store reclaims space early. */
 const nearQuotaShare = 0.75;
-const slabBytes = 1 << 20;
 export const defaultFileBytes = 64 << 20;
 const fileBytesMin = 256 << 10;
 
@@ -64,11 +63,24 @@ export function committed(values: ValueStore): Promise<void> {
   return new Promise((resolve) => values.commit(resolve));
 }
 
+/** The current value of a block. */
+class PackedValue implements CompressedValue {
+  constructor(private readonly block: Block) {}
+
+  get length(): number {
+    return this.block.valueLength;
+  }
+
+  checksum(): number {
+    return this.block.checksum();
+  }
+}
+
 export class StoredValues implements ValueStore {
   readonly io: Io;
   readonly space: DiskSpace | undefined;
   readonly checksum = checksum;
-  /** The total size of the blocks finished since startup. Unlike `sizeBytes`, it never decreases. */
+  /** The total size of the blocks finished since startup, without compression. Unlike `sizeBytes`, it never decreases. */
   appendedBytes = 0;
   appendedRows = 0;
   readonly #fileBytes: number;
@@ -83,8 +95,6 @@ export class StoredValues implements ValueStore {
    * Closing a descriptor twice could close a socket or another file that has been given its number since.
    */
   #replaced: ValueFiles | undefined;
-  readonly #checksums: ValueChecksums;
-  #writer: BlockWriter;
   #scanBuffer = noBytes;
   readonly #block = new Block();
   /** Number of rows in the value file before `#block`. */
@@ -95,7 +105,6 @@ export class StoredValues implements ValueStore {
   constructor(folder: string, options: StoredValuesOptions) {
     const { io = nodeIo } = options;
     this.io = io;
-    this.#writer = this.#newWriter();
     this.space = options.space;
     this.#counters = options.counters ?? new DiskCounters();
     this.quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
@@ -106,7 +115,6 @@ export class StoredValues implements ValueStore {
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     const { cacheBytes = cacheSizesMax.valueBytes } = options;
-    this.#checksums = new ValueChecksums(() => this.#components.valueFiles.all, cacheBytes / 4);
     const freeBytes = () => options.reserve?.spareBytes() ?? freeBytesOf(folder, io);
     this.#heldFiles = new HeldFiles(freeBytes, () => io.nowMs(), this.#counters);
     this.#openComponents = () =>
@@ -118,7 +126,7 @@ export class StoredValues implements ValueStore {
         counters: this.#counters,
         freeBytes,
         appendedBytes: () => this.appendedBytes,
-        bytesUntilNearQuota: () => nearQuotaShare * this.quotaBytes - this.sizeBytes(),
+        isLive: (main, sub) => this.#findLive(main, sub),
         isNearQuota: () => this.#isNearQuota(),
       });
     this.#components = this.#openComponents();
@@ -132,8 +140,8 @@ export class StoredValues implements ValueStore {
     }
   }
 
-  #newWriter(): BlockWriter {
-    return new BlockWriter(this.io.scaled(slabBytes), this.io);
+  get #writer(): BlockWriter {
+    return this.#components.appender.writer;
   }
 
   /**
@@ -154,16 +162,19 @@ export class StoredValues implements ValueStore {
     if (!writer.fits(value.length)) {
       this.#finishBlock();
       if (this.unwrittenBytes > this.#unwrittenBytesMax) this.#components.changes.spill();
-      writer.begin(value.length);
     }
-    writer.add(main, sub, tombstone, value);
+    this.#components.appender.add(main, sub, tombstone, value);
   }
 
   get(main: number, sub: number): Bytes | undefined {
+    return this.#findLive(main, sub) ? this.#block.value() : undefined;
+  }
+
+  /** Moves `#block` to a revision. Returns false if it is dropped, or the store never had it. */
+  #findLive(main: number, sub: number): boolean {
     const valueFile = this.#locate(main, sub);
-    if (valueFile === undefined || !this.#block.find(main, sub)) return undefined;
-    if (valueFile.droppedRows > 0 && valueFile.isDropped(this.#rowsBefore + this.#block.position)) return undefined;
-    return this.#block.value();
+    if (valueFile === undefined || !this.#block.find(main, sub)) return false;
+    return valueFile.droppedRows === 0 || !valueFile.isDropped(this.#rowsBefore + this.#block.position);
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
@@ -172,18 +183,25 @@ export class StoredValues implements ValueStore {
     this.#scanBuffer = reader.buffer;
   }
 
-  scanPacked(main: number, sub: number, endMain: number, visit: ValueVisitor<Bytes | CompressedValue>): void {
-    const reader = this.#beginScan(main, sub);
-    reader.visitRows(endMain, visit, this.#checksums.currentValueOf(reader));
+  scanPacked(
+    main: number,
+    sub: number,
+    endMain: number,
+    visit: ValueVisitor<Bytes | CompressedValue>,
+    blocks?: BlockVisitor,
+  ): void {
+    const reader = this.#beginScan(main, sub, blocks);
+    reader.visitRows(endMain, visit, new PackedValue(reader.block));
     this.#scanBuffer = reader.buffer;
   }
 
-  #beginScan(main: number, sub: number): ScanReader {
+  #beginScan(main: number, sub: number, blocks?: BlockVisitor): ScanReader {
     const { valueFiles, changes } = this.#components;
     const reader = new ScanReader(valueFiles.all, changes.blocks, this.#writer);
     // A visitor may begin another scan, which then gets its own buffer.
     reader.buffer = this.#scanBuffer;
     this.#scanBuffer = noBytes;
+    reader.takeBlock = blocks;
     reader.begin(main, sub);
     return reader;
   }
@@ -279,8 +297,7 @@ export class StoredValues implements ValueStore {
   }
 
   get backlogBytes(): number {
-    const { deadBytes, plainBytes } = this.#components.collector.backlog;
-    return deadBytes + plainBytes;
+    return this.#components.collector.backlog.deadBytes;
   }
 
   /** The size of the dropped rows in files that also have live ones. Only a copy can free that space. */
@@ -306,9 +323,9 @@ export class StoredValues implements ValueStore {
     return Math.round(total);
   }
 
-  /** Returns the space of all dropped revisions to the file system, in the background. */
+  /** Returns the space of all dropped revisions to the file system, and erases their data, in the background. */
   defragment(done: CollectCallback): void {
-    const { valueFiles, collector } = this.#components;
+    const { appender, collector } = this.#components;
     if (collector.isStopped) {
       // Another store is about to replace this one, so there is nothing to reclaim.
       collector.collectAll(done);
@@ -316,7 +333,7 @@ export class StoredValues implements ValueStore {
     }
     this.#finishBlock();
     try {
-      if (valueFiles.last.index.count > 0) valueFiles.rotate();
+      appender.startOver();
     } catch (cause) {
       this.io.soon(() => done(errorText(cause)));
       return;
@@ -350,7 +367,6 @@ export class StoredValues implements ValueStore {
     swap();
     this.#components = this.#openComponents();
     this.#replaced = undefined;
-    this.#writer = this.#newWriter();
     this.#prepareAppends();
     // Complete pending defragmentations, because the old contents have been discarded.
     collector.finishRequests();
@@ -358,7 +374,7 @@ export class StoredValues implements ValueStore {
 
   /** Prepares for appends at startup. They go to the last value file, and must follow its last revision. */
   #prepareAppends(): void {
-    const { valueFiles } = this.#components;
+    const { valueFiles, appender } = this.#components;
     const last = valueFiles.all.at(-1);
     if (last !== undefined && last.index.count > 0) {
       const block = last.index.count - 1;
@@ -371,42 +387,33 @@ export class StoredValues implements ValueStore {
         this.#writer.lastSub = this.#block.sub;
       }
     }
-    const canAppend = last !== undefined && !last.isCompressed && last.length < this.#fileBytes;
-    if (!canAppend) valueFiles.tryRotate();
+    appender.begin();
   }
 
   #finishBlock(): void {
     const writer = this.#writer;
     if (writer.isEmpty) return;
-    const { valueFiles, changes } = this.#components;
-    this.appendedBytes += writer.end - writer.start;
+    this.appendedBytes += writer.length;
     this.appendedRows += writer.rows;
-    changes.addBlock(valueFiles.last, writer);
-    if (valueFiles.last.length >= this.#fileBytes) valueFiles.tryRotate();
+    this.#components.appender.finishBlock();
   }
 
   /** Opens `#block` on the only block that can contain (main, sub), at any row. Returns its value file. */
   #locate(main: number, sub: number): ValueFile | undefined {
-    const { valueFiles, changes } = this.#components;
+    const { valueFiles, cache } = this.#components;
     const writer = this.#writer;
     const isInUnfinishedBlock =
       !writer.isEmpty && (main > writer.firstMain || (main === writer.firstMain && sub >= writer.firstSub));
     if (isInUnfinishedBlock) {
       this.#rowsBefore = valueFiles.last.rows;
-      this.#block.reopen(writer.slab, writer.view, writer.start, writer.end);
+      writer.open(this.#block);
       return valueFiles.last;
     }
     const valueFile = valueFileOf(valueFiles.all, main, sub);
     if (valueFile === undefined) return undefined;
     const block = valueFile.index.find(main, sub);
-    const offset = valueFile.index.offsetOf(block);
     this.#rowsBefore = valueFile.index.rowsBefore(block);
-    if (offset < valueFile.writtenBytes) {
-      this.#components.cache.read(valueFile, block, this.#block);
-    } else {
-      const { slab, view, start, end } = unwrittenAt(changes.blocks, valueFile, offset);
-      this.#block.reopen(slab, view, start, end);
-    }
+    cache.read(valueFile, block, this.#block);
     return valueFile;
   }
 

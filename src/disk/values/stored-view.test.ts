@@ -122,7 +122,7 @@ test('files held only by views count towards the size, and go with the last view
   /** Writes a hundred kilobytes and drops everything written before. */
   const overwrite = async () => {
     const before = main;
-    for (let i = 0; i < 100; i++) store.append(++main, 0, false, new Uint8Array(1000));
+    for (let i = 0; i < 100; i++) store.append(++main, 0, false, new Random(main).bytes(1000));
     for (let old = 2; old <= before; old++) store.drop(old, 0, false);
     await committed(store);
     await defragmented(store);

@@ -5,8 +5,8 @@
 import { noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { RecordVisitor, ValuesView, ValueVisitor } from '../../mvcc/value-store.js';
-import type { BlockWriter } from './block.js';
 import { hasBit } from './block-index.js';
+import type { BlockWriter } from './block-writer.js';
 import type { RecordsView } from './catalog.js';
 import { type DroppedRows, ScanReader } from './scan-reader.js';
 import type { ValueFile } from './value-file.js';

@@ -4,13 +4,13 @@
  */
 
 import { dirname, join } from 'node:path';
-import type { ByteView } from '../../base/byte-view.js';
+import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { DamagedFile, damagedBytes, missingFileIn } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { codeOf } from '../platform.js';
-import { type BlockWriter, dictionaryIn, readDictionaryBytes } from './block.js';
 import { BlockIndex, hasBit, packedEntryBytes } from './block-index.js';
-import type { UnwrittenBlock } from './write-blocks.js';
+import type { BlockEntry } from './block-writer.js';
+import { type Dictionary, dictionaryIn, isZstd, noDictionary, readDictionaryBytes } from './dictionary.js';
 
 export class ValueFile {
   readonly number: number;
@@ -22,11 +22,6 @@ export class ValueFile {
   writtenBytes = 0;
   /** What `length` would be without compression. Quotas and `droppedBytes` count uncompressed bytes. */
   plainBytes = 0;
-  /**
-   * Keeps `Collector`, which copies files to reclaim space and to compress them, from trying again on rows that do not
-   * shrink. It is not stored, so a restart resets it.
-   */
-  wasCompressionTried = false;
   rows = 0;
   droppedRows = 0;
   /** Size of the dropped rows. */
@@ -35,7 +30,7 @@ export class ValueFile {
   dropLists = 0;
   /** One bit per row: 1 when dropped. */
   #dropped = new Uint32Array(0);
-  #dictionary: ByteView | undefined;
+  #dictionary: Dictionary | undefined;
 
   constructor(
     private readonly io: Io,
@@ -47,13 +42,10 @@ export class ValueFile {
     this.file = openForUse(io, this.path);
   }
 
-  get isCompressed(): boolean {
-    return this.index.dictionaryBytes > 0;
-  }
-
   /** The compression dictionary, loaded on first use. */
-  get dictionary(): ByteView | undefined {
-    if (this.#dictionary !== undefined || !this.isCompressed) return this.#dictionary;
+  get dictionary(): Dictionary {
+    if (this.index.dictionaryBytes === 0) return noDictionary;
+    if (this.#dictionary !== undefined) return this.#dictionary;
     const head = readDictionaryBytes(this.file, this.index.dictionaryBytes);
     this.#dictionary = dictionaryIn(head);
     if (this.#dictionary === undefined) throw damagedBytes(this.path, 0, head.length);
@@ -61,7 +53,8 @@ export class ValueFile {
   }
 
   get memoryBytes(): number {
-    return this.index.count * packedEntryBytes + (this.#dictionary?.bytes.length ?? 0);
+    const { codec, stored } = this.#dictionary ?? noDictionary;
+    return this.index.count * packedEntryBytes + codec.dictionary.length + stored.length;
   }
 
   get firstMain(): number {
@@ -124,16 +117,20 @@ export class ValueFile {
     return true;
   }
 
-  /** Registers the block that `writer` has filled. It has not been written to the file yet. */
-  addBlock(writer: BlockWriter): UnwrittenBlock {
-    const { slab, view, start, end, firstMain, firstSub, isDense, rows } = writer;
-    const block = { valueFile: this, offset: this.length, slab, view, start, end };
-    this.index.add(firstMain, firstSub, this.length, this.rows, isDense);
-    this.rows += rows;
-    this.length += end - start;
-    this.plainBytes += end - start;
-    writer.finish();
-    return block;
+  /** Registers a block, and returns what to write for it. The first block of a file brings the dictionary with it. */
+  addBlock(entry: BlockEntry, stored: Bytes, dictionary: Dictionary): { offset: number; bytes: Bytes }[] {
+    const writes = [];
+    if (this.length === 0 && dictionary !== noDictionary) {
+      writes.push({ offset: 0, bytes: concatBytes([dictionary.stored, dictionary.stored]) });
+      this.length = 2 * dictionary.stored.length;
+      this.#dictionary = dictionary;
+    }
+    writes.push({ offset: this.length, bytes: stored });
+    this.index.add(entry.firstMain, entry.firstSub, this.length, this.rows, entry.isDense);
+    this.rows += entry.rows;
+    this.length += stored.length;
+    this.plainBytes += entry.length;
+    return writes;
   }
 
   /** Returns a copy of the dropped-row bitmap, with the bits of the rows in `exceptRows` cleared. */
@@ -152,7 +149,12 @@ export class ValueFile {
   }
 
   close(): void {
+    this.#releaseCodec();
     this.file.closeNow();
+  }
+
+  #releaseCodec(): void {
+    if (this.#dictionary !== undefined && isZstd(this.#dictionary)) this.#dictionary.codec.release();
   }
 
   /**
@@ -160,6 +162,7 @@ export class ValueFile {
    * of its disk space to the asynchronous close. If the deletion fails, the next start deletes the file.
    */
   async remove(): Promise<void> {
+    this.#releaseCodec();
     try {
       this.io.removeNow(this.path);
     } catch {

@@ -5,12 +5,12 @@ import { type OpenFile, writeFully } from '../io.js';
 import type { DiskReserve } from '../space/disk-reserve.js';
 import type { ValueFile } from './value-file.js';
 
+/** A block in its stored form, or the dictionary of a new file. */
 export interface UnwrittenBlock {
   readonly valueFile: ValueFile;
   /** Offset in the file. */
   readonly offset: number;
   readonly slab: Bytes;
-  readonly view: DataView;
   readonly start: number;
   readonly end: number;
 }

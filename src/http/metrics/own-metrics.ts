@@ -162,7 +162,7 @@ const mvccRows: Rows<MvccCounters> = [
     'quorate_db_backlog_bytes',
     'gauge',
     'backlogBytes',
-    'Size of the values that are not compressed yet, and of compacted revisions that still take disk space. It need not fall to 0 on an idle member, which leaves up to 80 MiB of its newest values uncompressed.',
+    'Uncompressed size of the compacted revisions that still take disk space. It need not fall to 0 on an idle member, which leaves a file alone until half of it is compacted.',
   ],
   ['quorate_quota_used_bytes', 'gauge', 'sizeInUseBytes', 'The part of the database that counts against the quota.'],
   ['quorate_compaction_running', 'gauge', 'compactionRunning', '1 while a compaction removes revisions, otherwise 0.'],

@@ -35,7 +35,9 @@ export const peerFeatures = [
   'lease-batches',
   'pressure',
   'bound-proposals',
+  // The formats of value files that a member accepts in a snapshot. It sends its own only in the newest.
   'format-4',
+  'format-5',
   'room',
   'progress',
   'chosen-leader',

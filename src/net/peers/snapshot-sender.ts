@@ -128,7 +128,7 @@ class Transfer {
     this.#onEnd = onEnd;
     // Export the files in the same turn as the dump was opened, so that both show the same state.
     this.#files =
-      status.features.includes('format-4') && !status.snapshotAttempts.filesDidNotFit
+      status.features.includes('format-5') && !status.snapshotAttempts.filesDidNotFit
         ? deps.events.exportFiles?.()
         : undefined;
     if (this.#files !== undefined) dump.omitRevisions();

@@ -225,7 +225,7 @@ for (const [what, bytes] of [
     place.transport?.add(a, [silent.url]);
     const peer = place.transport?.peer(a);
     ok(peer);
-    peer.status.features = ['format-4'];
+    peer.status.features = ['format-5'];
     if (bytes === 0) place.files = { lengths: { catalog: 0 }, close() {} } as unknown as ExportedFiles;
     const dump = new TestDump(new Uint8Array(bytes));
     const results: boolean[] = [];
@@ -250,7 +250,7 @@ for (const what of ['files', 'a database'])
     place.transport?.add(a, [silent.url]);
     const peer = place.transport?.peer(a);
     ok(peer);
-    peer.status.features = ['format-4'];
+    peer.status.features = ['format-5'];
     if (what === 'files') place.files = { lengths: { catalog: 0 }, close() {} } as unknown as ExportedFiles;
     const dump = new TestDump(new Uint8Array(10));
     peer.sendSnapshot(snapMessage(b, a, dump), dump, () => {});

@@ -21,7 +21,7 @@ export interface DamagedBlock {
   readonly range: RevisionRange;
   /** Rebuilds the block from a peer's revisions. Returns undefined if they do not fit. */
   candidateFrom(revisions: Revisions): BlockCandidate | undefined;
-  /** Backs up the block, then overwrites it durably. Returns false on a disk error. */
+  /** Backs up the block, then replaces it durably. Returns false on a disk error. */
   rewrite(bytes: Bytes): boolean;
 }
 

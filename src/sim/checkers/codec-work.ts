@@ -2,8 +2,8 @@
  * Charges the work of the codec to the simulated process that does it. The codec has no counters, so its methods are
  * wrapped here, which costs production nothing.
  */
-import type { Work } from '../../base/tasks/work.js';
-import { Compressor, Decompressor } from '../../disk/migrations/lz.js';
+import { Appender } from '../../disk/values/appender.js';
+import { Zstd } from '../../disk/zstd.js';
 
 export type CodecWork = 'compressedBytes' | 'unpackedBytes';
 export type CodecMeter = (work: CodecWork, bytes: number) => void;
@@ -32,29 +32,18 @@ export function chargePromises(meter: CodecMeter): void {
 
 const charge: CodecMeter = (work, bytes) => (syncMeter ?? asyncMeter)(work, bytes);
 
-function* metered<T>(slices: Work<T>, work: CodecWork, sliceBytes: number): Work<T> {
-  for (; ; yield) {
-    charge(work, sliceBytes);
-    const step = slices.next();
-    if (step.done === true) return step.value;
-  }
-}
-
-const { compress, compressInSlices } = Compressor.prototype;
-Compressor.prototype.compress = function (input) {
-  charge('compressedBytes', input.length);
-  return compress.call(this, input);
-};
-Compressor.prototype.compressInSlices = function (input, sliceBytes) {
-  return metered(compressInSlices.call(this, input, sliceBytes), 'compressedBytes', Math.min(sliceBytes, input.length));
+// The budget of applying bounds this work. A simulation has too little data to spend that.
+const { finishBlock } = Appender.prototype;
+Appender.prototype.finishBlock = function () {
+  withMeter(unmetered, () => finishBlock.call(this));
 };
 
-const { fill, fillInSlices } = Decompressor.prototype;
-Decompressor.prototype.fill = function (output, start, end, dictionary) {
-  charge('unpackedBytes', end - start);
-  return fill.call(this, output, start, end, dictionary);
+const { compress, unpack } = Zstd.prototype;
+Zstd.prototype.compress = function (input, start, end, output) {
+  charge('compressedBytes', end - start);
+  return compress.call(this, input, start, end, output);
 };
-Decompressor.prototype.fillInSlices = function (target, sliceBytes) {
-  const bytes = Math.min(sliceBytes, target.end - target.start);
-  return metered(fillInSlices.call(this, target, sliceBytes), 'unpackedBytes', bytes);
+Zstd.prototype.unpack = function (input, start, end, output, from, to) {
+  charge('unpackedBytes', to - from);
+  return unpack.call(this, input, start, end, output, from, to);
 };

@@ -14,8 +14,6 @@ export function debtOf(host: SimHost, { disk }: SimWorld): string | undefined {
   const sealed = files.all.slice(0, -1);
   const sparse = sealed.find((file) => file.droppedBytes > 0.51 * file.plainBytes);
   if (sparse !== undefined) return `most of ${sparse.path} is dead`;
-  const uncompressed = sealed.slice(0, -1).find((file) => !file.isCompressed && !file.wasCompressionTried);
-  if (uncompressed !== undefined) return `${uncompressed.path} waits for compression`;
   if (outdatedCatalogOf(host) !== undefined) return 'most of the catalog is outdated';
   const stored = disk.peekNames(valuesFolder).filter((name) => name.endsWith('.values')).length;
   return stored > values.openFiles ? `${stored - values.openFiles} value files are not in use` : undefined;

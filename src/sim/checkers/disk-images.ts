@@ -29,7 +29,7 @@ import { type DurablePrefix, hardStateText, isMonotonic } from './durable-log.js
 import { checkVoters, ExpectedState } from './member-state.js';
 
 const imagesMax = 10;
-const readingCalls: ReadonlySet<string> = new Set(['read', 'list', 'work']);
+const readingCalls: ReadonlySet<string> = new Set(['read', 'list']);
 
 interface Image {
   readonly world: SimWorld;

@@ -3,8 +3,9 @@
  * calls to the disk, and the bytes that it reads, unpacks and compresses.
  */
 import { sliceCost, valueCost } from '../../base/tasks/work.js';
-import { blockBytesMax } from '../../disk/values/block.js';
-import { sliceBytes } from '../../disk/values/recoder.js';
+import { blockBytesMax } from '../../disk/values/block-format.js';
+import { fewRows } from '../../disk/values/block-writer.js';
+import { sliceBytes } from '../../disk/values/collect.js';
 import { valueBytesMax } from '../clients/random-client.js';
 import type { DiskCall } from '../machine/disk.js';
 import { assert } from './checker.js';
@@ -29,8 +30,8 @@ export function turnLimits(scaled: (bytes: number) => number): TurnWork {
     changes: 256,
     readBytes,
     unpackedBytes: readBytes,
-    // A slice of a copy, the block that was left over from the one before, and a block that is too small to slice.
-    compressedBytes: 3 * scaled(sliceBytes) + 2 * blockBytesMax,
+    // A slice of a copy, and the blocks or the sample with which it exceeds its budget.
+    compressedBytes: scaled(sliceBytes.max) + 4 * scaled(fewRows.bytesMax),
   };
 }
 

@@ -17,7 +17,7 @@ import type { LeaseClient } from './lease-client.js';
 import { WatchClient } from './watch-client.js';
 import type { Watches } from './watches.js';
 
-/** Large enough to cover values above 4 KiB, which are compressed separately and in slices. */
+/** Large enough to cover values above 4 KiB, which are compressed separately. */
 export const valueBytesMax = 16_000;
 const watchesMax = 4;
 const openEnd = Uint8Array.of(0);

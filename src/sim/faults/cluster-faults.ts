@@ -3,9 +3,11 @@
  *
  * They exist only in the simulation, as patches to a process's components. Production code does not know about them.
  */
+
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
+import { sliceBytes } from '../../disk/values/collect.js';
 import { LeaseRevokeRequestSchema, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backgroundContext, requestField } from '../../member/ports/member-api.js';
 import { buckets } from '../../mvcc/buckets.js';
@@ -153,7 +155,9 @@ const plants = {
   },
   /** A database copy on the main thread does not yield to the event loop between slices. */
   copyNotSliced({ io }) {
-    io.nextTurn = () => Promise.resolve();
+    const { scaled } = io;
+    const isSlice = (bytes: number) => Object.values(sliceBytes).includes(bytes);
+    Object.assign(io, { scaled: (bytes: number) => (isSlice(bytes) ? 1 << 16 : scaled(bytes)) });
   },
   /** A NOSPACE alarm is not cleared when the disks have space again. */
   alarmStays({ assembled: { alarms } }) {

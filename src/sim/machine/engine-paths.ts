@@ -1,4 +1,5 @@
 /** Counts how often each code path of the storage engine runs. A path is recognized by its calls to the disk. */
+import { blockKind } from '../../disk/values/block-format.js';
 import type { DiskCall } from './disk.js';
 
 type CallMatcher = (call: DiskCall, isBlocking: boolean) => boolean;
@@ -9,14 +10,17 @@ const matches =
     kind === expected && (blocks ?? isBlocking) === isBlocking && pattern.test(path);
 
 const valueFile = /\/values\/\w+\.values$/;
-/** A compressed file begins with a packed block. */
-const isPacked = ({ head, path }: DiskCall): boolean => (head?.[7] ?? 0) >= 0x80 && valueFile.test(path);
+/** Matches a write to a value file that begins with a block of this kind. */
+const writesKind =
+  (kind: number): CallMatcher =>
+  ({ head, path }) =>
+    (head?.[7] ?? 0) >>> 6 === kind && valueFile.test(path);
 
 const matchers = {
   catalogSyncs: matches('sync', /\/catalog(\.tmp)?$/, false),
-  filesCompressed: isPacked,
+  filesBegunCompressed: writesKind(blockKind.zstd),
+  dictionariesWritten: writesKind(blockKind.dictionary),
   filesDeleted: matches('remove', valueFile),
-  workerPieces: matches('work', /^/),
   writesAheadOfCommit: matches('write', valueFile, true),
   tailsTruncated: matches('truncate', valueFile),
   catalogsTruncated: matches('truncate', /\/catalog$/, true),

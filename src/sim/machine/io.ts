@@ -7,11 +7,10 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
-import type { Io, OpenFile, OpenMode, PathStats, RecodeWorker, VolumeStats } from '../../disk/io.js';
-import { type Piece, recode } from '../../disk/values/recode.js';
+import type { Io, OpenFile, OpenMode, PathStats, VolumeStats } from '../../disk/io.js';
 import { DiskFailure } from '../../formats/wal/disk.js';
 import { Violation } from '../checkers/checker.js';
-import { type CodecMeter, type CodecWork, chargePromises, unmetered, withMeter } from '../checkers/codec-work.js';
+import { type CodecMeter, type CodecWork, chargePromises } from '../checkers/codec-work.js';
 import { type DiskCall, SimCrash, type SimDisk } from './disk.js';
 import { SimDirectory, SimInode } from './inodes.js';
 
@@ -56,7 +55,6 @@ export class SimIo implements Io {
   readonly #timers = new Set<{ readonly atMs: number; readonly call: () => void }>();
   #nextTimerMs = Number.POSITIVE_INFINITY;
   /** True while the worker runs, whose calls do not count as blocking the main thread. */
-  #isInWorker = false;
   #termination: { readonly cause: unknown } | undefined;
 
   constructor(deps: SimIoDeps) {
@@ -147,7 +145,7 @@ export class SimIo implements Io {
   #count(call: DiskCall, isBlocking: boolean): Error | undefined {
     if (this.hasEnded) return undefined;
     try {
-      this.#deps.onCall(call, isBlocking && !this.#isInWorker);
+      this.#deps.onCall(call, isBlocking);
       const code = this.#disk.count(call)?.code ?? (this.#deps.fails?.(call) ? 'EIO' : undefined);
       if (code === undefined) return undefined;
       return this.#failure(code, call);
@@ -319,23 +317,6 @@ export class SimIo implements Io {
 
   random(below: number): number {
     return this.#deps.random.below(Math.min(below, 2 ** 31));
-  }
-
-  startWorker(): RecodeWorker {
-    let pieces: Iterator<Piece, undefined> | undefined;
-    return {
-      next: async (task) => {
-        if (task !== undefined) pieces = recode(this, task);
-        await this.promise({ kind: 'work', path: '' }, () => {});
-        this.#isInWorker = true;
-        try {
-          return withMeter(unmetered, () => pieces?.next().value);
-        } finally {
-          this.#isInWorker = false;
-        }
-      },
-      end: () => this.nextTurn(),
-    };
   }
 
   exit(code: number): void {

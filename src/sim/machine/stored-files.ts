@@ -4,7 +4,7 @@ import { byteView } from '../../base/byte-view.js';
 import { type Bytes, concatBytes, equalBytes, noBytes, text, uint64Of, utf8 } from '../../base/bytes.js';
 import { crc32c } from '../../base/hashes/crc32c.js';
 import { Random } from '../../base/random.js';
-import { blockHeaderBytes } from '../../disk/values/block.js';
+import { blockHeaderBytes } from '../../disk/values/block-format.js';
 import { manifestIn } from '../../disk/values/catalog-entries.js';
 import { listedBlocks } from '../../disk/values/listed-blocks.js';
 import { decodeHeader, headerBytes } from '../../disk/values/manifest-format.js';

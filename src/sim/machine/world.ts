@@ -6,7 +6,8 @@
  */
 import type { Random } from '../../base/random.js';
 import type { Storage } from '../../disk/storage.js';
-import { blockBytesMax } from '../../disk/values/block.js';
+import { blockBytesMax } from '../../disk/values/block-format.js';
+import { sliceBytes } from '../../disk/values/collect.js';
 import { defaultFileBytes } from '../../disk/values/stored-values.js';
 import { segmentBytes as fullSegmentBytes } from '../../formats/wal/format.js';
 import type { MemberOptions } from '../../member/config/options.js';
@@ -130,6 +131,8 @@ export class SimWorld {
       if (!sizes.has(bytes)) sizes.set(bytes, scaledSize(options, bytes));
       return sizes.get(bytes) ?? bytes;
     };
+    // The size of a frame is part of the format, and cannot be scaled. So a frame counts as one block at most.
+    const frameBytes = scaled(blockBytesMax);
     const io = new SimIo({
       disk,
       random: this.random.fork(),
@@ -141,7 +144,8 @@ export class SimWorld {
         countPath(paths, call, isBlocking);
         if (isBlocking) this.turns.onBlockingCall(call, this.nowMs);
       },
-      onCodecWork: (work, bytes) => this.turns.add(work, bytes, this.nowMs),
+      onCodecWork: (work, bytes) =>
+        this.turns.add(work, work === 'compressedBytes' ? Math.min(bytes, frameBytes) : bytes, this.nowMs),
       resumed: () => this.turns.onResume(),
       fails: (call) => call.kind === 'read' && call.path.startsWith(`${valuesFolder}/`) && this.#consumeReadFailure(),
     });
@@ -181,16 +185,17 @@ export class SimWorld {
   }
 }
 
-/** Shrinks a production size. Blocks and value files get the sizes in the options, and all sizes keep their order. */
+/** Shrinks a production size. Blocks and value files get the sizes in the options, and most sizes keep their order. */
 function scaledSize({ blockBytes, fileBytes, segmentBytes }: WorldOptions, bytes: number): number {
   if (bytes === fullSegmentBytes) return segmentBytes;
+  // In proportion, a slice would cover most of a file, and a copy would seldom pause.
+  if (bytes === sliceBytes.max) return blockBytes;
   if (bytes >= defaultFileBytes) return Math.round((bytes / defaultFileBytes) * fileBytes);
   const share = Math.log(bytes / blockBytesMax) / Math.log(defaultFileBytes / blockBytesMax);
   return Math.round(blockBytes * (fileBytes / blockBytes) ** share);
 }
 
 export function storeSizes(random: Random): Pick<WorldOptions, 'blockBytes' | 'fileBytes' | 'cacheBytes'> {
-  // A member with a small cache has no worker.
   const cacheBytes = random.pick([4 << 20, 32 << 20]);
   return { blockBytes: random.pick([64, 128, 256]), fileBytes: random.pick([512, 1024, 4096]), cacheBytes };
 }

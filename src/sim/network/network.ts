@@ -143,7 +143,7 @@ export class SimNetwork {
       const attempts = attemptsByPeer.get(to) ?? this.newAttempts();
       attemptsByPeer.set(to, attempts);
       // The files are exported in the same turn as the dump was opened, so that both show the same state.
-      const sendsFiles = peers.supports(to, 'format-4') && !attempts.filesDidNotFit && !this.sendsLikeEtcd;
+      const sendsFiles = peers.supports(to, 'format-5') && !attempts.filesDidNotFit && !this.sendsLikeEtcd;
       const files = sendsFiles ? host.exportFiles() : undefined;
       this.onTransfer(new SnapshotTransfer(this.link(machine, other), { message, dump, files, attempts }, done));
     };

@@ -61,7 +61,7 @@ const scenarios: readonly Scenario[] = [
         if (id % 50n === 0n) await cluster.awaitResponses();
       }
       cluster.network.openAll();
-      follower.setFreeSpace(1.3 * follower.snapshotBytes);
+      follower.setFreeSpace(1.5 * follower.snapshotBytes);
       await cluster.until(isWaiting, 'the wait for space');
       assert((follower.transfers[0]?.sentFraction ?? 0) > 0, () => 'the value files have not fitted');
       assert(!(await cluster.schedule.run(4000, () => !isWaiting())), () => 'the follower has stopped waiting');

@@ -100,7 +100,7 @@ export class SimCluster {
     this.#options = { ...plan.world, fault: worldFault(fault), member };
     this.network = new SimNetwork(schedule, random.fork());
     this.network.quality.latencyMs = plan.latencyMs;
-    if (random.oneIn(4)) this.network.unannounced = ['format-4', 'lease-batches', 'bound-proposals'];
+    if (random.oneIn(4)) this.network.unannounced = ['format-5', 'lease-batches', 'bound-proposals'];
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
     this.checker = new ClusterChecker(nowMs);

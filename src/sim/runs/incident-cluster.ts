@@ -43,7 +43,7 @@ export class IncidentCluster {
       snapshotCount: random.pick([5, 5, 1000]),
       catchUpEntries: random.pick([1, 1, 200]),
       segmentBytes: 8192,
-      // Each revision has a block of its own, and no file fills up, so that none is compressed.
+      // Each revision has a block of its own, which is too small to be compressed, and no file fills up.
       blockBytes: 32,
       fileBytes: random.pick([8192, 1 << 20]),
     };

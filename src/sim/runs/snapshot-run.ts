@@ -30,7 +30,7 @@ export class LaggingFollower {
   /** Isolates a follower until it needs a snapshot, then reconnects it and resolves immediately. */
   static async of(cluster: ScriptedCluster, format: 'etcd' | 'files'): Promise<LaggingFollower> {
     const follower = new LaggingFollower(cluster, cluster.follower);
-    if (format === 'etcd') cluster.network.unannounced = ['format-4'];
+    if (format === 'etcd') cluster.network.unannounced = ['format-5'];
     await follower.#fallBehind();
     follower.setFreeSpace(spaceFactor * follower.snapshotBytes);
     cluster.network.openAll();

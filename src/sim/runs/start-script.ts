@@ -38,7 +38,7 @@ export function flagsOf(script: StartScript, disk: SimDisk, own: Member, members
   };
 }
 
-const readingCalls = new Set(['read', 'list', 'open', 'work']);
+const readingCalls = new Set(['read', 'list', 'open']);
 
 /**
  * Lets the power fail after the next `writes` calls that change or sync the disk, if the current process is still

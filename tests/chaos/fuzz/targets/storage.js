@@ -1,6 +1,6 @@
 // @ts-check
 /** The files of a data directory, and the databases of snapshots. */
-import { equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,13 +22,18 @@ import { encodeSnapshotImage } from '../../../../dist/cluster/snapshot-image.js'
 import { MembershipStore } from '../../../../dist/cluster/store.js';
 import { checksum } from '../../../../dist/disk/checksum.js';
 import { DamagedFile } from '../../../../dist/disk/damage.js';
+import { isPlain, rowAt, storedBlockOf } from '../../../../dist/disk/fixtures/blocks.js';
 import { LmdbError } from '../../../../dist/disk/migrations/lmdb/format.js';
 import { LmdbFile } from '../../../../dist/disk/migrations/lmdb/lmdb-file.js';
 import { Compressor, Decompressor } from '../../../../dist/disk/migrations/lz.js';
-import { Block, BlockWriter, packBlock } from '../../../../dist/disk/values/block.js';
+import { Lz } from '../../../../dist/disk/migrations/lz-blocks.js';
+import { Block } from '../../../../dist/disk/values/block.js';
+import { blockKind, seal } from '../../../../dist/disk/values/block-format.js';
 import { BlockIndex } from '../../../../dist/disk/values/block-index.js';
+import { BlockWriter } from '../../../../dist/disk/values/block-writer.js';
 import { pageOf, scanPages } from '../../../../dist/disk/values/entry-table.js';
 import { encodeHeader, headerBytes, readManifest, sealFrame } from '../../../../dist/disk/values/manifest-format.js';
+import { Zstd } from '../../../../dist/disk/zstd.js';
 import { BoltFile } from '../../../../dist/formats/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/formats/bolt/bolt-writer.js';
 import { BoltError } from '../../../../dist/formats/bolt/format.js';
@@ -335,10 +340,9 @@ const block = new Block();
 /** @type {Target} The rows of a whole block fill it exactly, and each is found by its revision. */
 const valueBlocks = {
   valid(random) {
-    const writer = new BlockWriter(200);
+    const writer = new BlockWriter();
     some(random, 4, (i) => writer.add(2 ** 32 + (i >> 1), i & 1, random.oneIn(3), random.bytes(random.below(12))));
-    writer.finish();
-    return writer.slab.slice(0, writer.start);
+    return seal(writer.bytes.slice(), blockKind.plain);
   },
   repair(input) {
     if (input.length < 8) return;
@@ -353,33 +357,31 @@ const valueBlocks = {
   },
 };
 
-const packing = byteView(utf8('apiVersion: v1, kind: Pod'));
-const blockCompressor = new Compressor(packing.bytes);
+const packing = utf8('apiVersion: v1, kind: Pod');
 
-/** @type {Target} Values that are unpacked on demand, in any order, equal those that are unpacked at once. */
-const packedBlocks = {
+/** @type {(codec: Zstd | Lz) => Target} Values that are unpacked on demand, in any order, equal those that are unpacked at once. */
+const packedBlocksOf = (codec) => ({
   valid(random) {
-    const writer = new BlockWriter(16 << 10, undefined, 0);
-    for (let main = 1; main <= 3; main++)
-      writer.add(main, 0, false, utf8(`kind: Pod ${main}`.repeat(random.below(360))));
-    writer.finish();
-    return packBlock(writer.slab.slice(0, writer.start), blockCompressor).slice();
+    const lengths = random.pick([100, 360]);
+    const rows = [1, 2, 3].map((main) => rowAt(main, utf8(`kind: Pod ${main}`.repeat(20 + random.below(lengths)))));
+    const stored = storedBlockOf(rows, { codec, stored: packing });
+    return isPlain(stored) && codec.name === 'lz' ? codec.pack(stored) : stored;
   },
   repair(input) {
     if (input.length < 12) return;
-    bufferOf(input).writeUInt32LE(2 ** 31 + input.length - 8, 4);
     bufferOf(input).writeUInt16LE(0, 10);
-    bufferOf(input).writeUInt32LE(checksum(input, 4, input.length, 0), 0);
+    seal(input, blockKind[codec.name]);
   },
   parse(input) {
-    if (!block.openStored(byteView(input), 0, input.length, packing)) return false;
-    const lazy = new Block();
-    ok(lazy.openStored(byteView(input), 0, input.length, packing, () => new Error('invalid')));
+    const [lazy, stored, dictionary] = [new Block(), byteView(input), { codec, stored: packing }];
+    if (!block.openStored(stored, 0, input.length, dictionary)) return false;
+    ok(lazy.openStored(stored, 0, input.length, dictionary, () => new Error('invalid')));
     for (; block.hasRow; block.next(), lazy.next())
-      if (block.position > 0) equal(Buffer.compare(lazy.rowBytes(), block.rowBytes()), 0);
+      if (block.position > 0)
+        deepEqual([lazy.main, lazy.checksum(), lazy.value()], [block.main, block.checksum(), block.value()]);
     return true;
   },
-};
+});
 
 const smallIndex = { chunkPagesLog2: 0, chunkRecordsLog2: 2 };
 /** @type {Bytes} */
@@ -447,7 +449,8 @@ export const targets = {
   compression,
   'catalog-entries': catalogEntries,
   'value-blocks': valueBlocks,
-  'packed-blocks': packedBlocks,
+  'packed-blocks': packedBlocksOf(new Lz(packing)),
+  'zstd-blocks': packedBlocksOf(new Zstd(packing)),
   'saved-index': savedIndex,
   'v2-pages': v2Pages,
 };

@@ -579,10 +579,10 @@ export const suites = [
   {
     name: 'formats',
     commands: [nodeTest('tests/e2e/formats.test.js')],
-    needs: ['git'],
+    needs: ['go', 'git'],
     release: true,
     proves:
-      'old data survives a killed migration, the last release opens ours, and nothing touches a format that it does not know',
+      'old data survives a killed migration, old and new files have the hashes of etcd, and nothing touches a format that it does not know',
   },
   {
     name: 'upgrade',
@@ -591,7 +591,8 @@ export const suites = [
     ],
     needs: ['go', 'git', 'npm'],
     release: 'short',
-    proves: 'a cluster with users, quotas and backups upgrades from the last release and rolls back, under writes',
+    proves:
+      'a cluster with users, quotas and backups upgrades from the last release, and goes back by replacing its members',
   },
   {
     name: 'moving',

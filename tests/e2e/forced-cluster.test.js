@@ -100,7 +100,7 @@ async function stateOf(member) {
 
 for (const { program, successor } of [
   { program: 'quorate', successor: 'quorate' },
-  { program: 'quorate', successor: releasedProgram },
+  { program: releasedProgram, successor: 'quorate' },
   { program: olderProgram, successor: 'quorate' },
   { program: 'etcd', successor: 'quorate' },
 ]) {
@@ -109,7 +109,7 @@ for (const { program, successor } of [
     const survivor = await loseQuorum(cluster);
     survivor.flags = [...flags, '--force-new-cluster'];
     await survivor.restart();
-    const keepsLog = program === 'quorate';
+    const keepsLog = program === 'quorate' || program === releasedProgram;
     await survivor.process?.logged(
       keepsLog ? 'keeping WAL entries that may have been committed' : 'discarding uncommitted WAL entries',
     );

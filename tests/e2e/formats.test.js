@@ -1,5 +1,6 @@
-// Proves: a frozen directory of each older format passes `verify`, and opens whole wherever its migration is killed. The last
-// release opens what this version has written. Today's programs refuse a newer format without changing a byte.
+// Proves: a frozen directory of each older format passes `verify`, and opens whole wherever its migration is killed. A store
+// with old and new files has etcd's hashes. The last release and today's programs refuse a newer format without changing
+// a byte.
 
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -9,15 +10,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { dataFormat } from '../../dist/disk/data-dir/data-format.js';
 import { valuesFolderOf } from '../../dist/disk/data-dir/layout.js';
 import { readFrozen, unpackFiles } from '../../dist/disk/fixtures/frozen-data.js';
+import { dictionaryIn } from '../../dist/disk/values/dictionary.js';
 import { readCatalog } from '../../dist/disk/values/stopped-catalog.js';
+import { valueFileName } from '../../dist/disk/values/value-file.js';
 import { kindsOf, memberOn, recordedState } from '../harness/frozen-data.js';
 import { killAtEachStep, serves } from '../harness/kill-points.js';
-import { Member } from '../harness/member.js';
+import { Member, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
 import { lastRelease, releasedProgram } from '../harness/releases.js';
 import { tempDir } from '../harness/scope.js';
-import { call, fillState, hashesOf, logIn, readState } from '../harness/stored-state.js';
+import { call, fillCompressed, fillState, hashesOf, logIn, readState } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const kinds = { users: true, v2: true };
@@ -32,11 +35,11 @@ async function writtenByLastRelease(t, signal) {
 }
 
 for (const signal of ['SIGTERM', 'SIGKILL']) {
-  test(`the last release and this version take turns on a directory, and each leaves it at ${signal}`, async (t) => {
+  test(`this version opens what the last release left at ${signal}, which then refuses the directory`, async (t) => {
     const member = await writtenByLastRelease(t, signal);
     member.flags.push('--auto-compaction-retention=20s');
     let state;
-    for (const suffix of [`-${lastRelease.commit}`, '', `-${lastRelease.commit}`, '']) {
+    for (const suffix of [`-${lastRelease.commit}`, '', '']) {
       match(await outputOf(commandOf(`quorateutl${suffix}`, 'verify', '--data-dir', member.dataDir)), /no damage/);
       member.program = `quorate${suffix}`;
       ok(await serves(member), member.process.tail);
@@ -60,8 +63,48 @@ for (const signal of ['SIGTERM', 'SIGKILL']) {
       for (const name of suffix === '' ? ['local/appliedRevision', 'local/compactionSamples'] : [])
         ok(records.includes(name), `${name} is missing from ${records}`);
     }
+    const before = hashesOf(member.dataDir);
+    member.program = releasedProgram;
+    equal(await serves(member), false);
+    match(member.process.tail, /specifies data format 5, but this version of Quorate reads formats up to 4/);
+    deepEqual(hashesOf(member.dataDir), before);
   });
 }
+
+test("a store with old and new files has etcd's hashes, and its start changes no value file", async (t) => {
+  const members = await Promise.all([releasedProgram, 'etcd'].map((program) => startMember(t, { program })));
+  const [ours] = members;
+  const onBoth = (act) => Promise.all(members.map((member) => act(member.connect(), member)));
+  const write = (prefix) =>
+    onBoth(async (etcd) => {
+      for (let i = 0; i < 400; i++)
+        await etcd.put(`${prefix}/${i % 300}`, `line ${i}\n`.repeat(i % 50 < 40 ? 20 : 900));
+      await etcd.put(`${prefix}/large`, `${prefix} `.repeat(100_000));
+      return (await etcd.delete(`${prefix}/7`)).revision;
+    });
+  const compare = async (...revisions) => {
+    for (const revision of [0, ...revisions])
+      deepEqual(...(await onBoth((etcd) => etcd.maintenance.hash({ revision }))));
+  };
+  await onBoth((_, { url }) => fillCompressed(url));
+  const [old] = await write('old');
+  await ours.stop();
+  const folder = valuesFolderOf(ours.dataDir);
+  const valueFiles = () => readCatalog(folder).map(({ number }) => readFileSync(join(folder, valueFileName(number))));
+  const before = valueFiles();
+  equal(dictionaryIn(before[0].subarray(0, readCatalog(folder)[0].index.dictionaryBytes)).codec.name, 'lz');
+  await Object.assign(ours, { program: 'quorate' }).start().ready();
+  await compare();
+  deepEqual(valueFiles(), before);
+  const [revision] = await write('new');
+  await compare(old, old + 200);
+  await onBoth((etcd) => etcd.compact(old + 350, { physical: true }));
+  await compare(revision - 10);
+  await ours.stop('SIGKILL');
+  await ours.start().ready();
+  await ours.connect().maintenance.defragment();
+  await compare(revision - 10);
+});
 
 for (const release of readFrozen()) {
   for (const item of release.items.filter(({ kind }) => kind === 'stopped' || kind === 'killed')) {
@@ -114,9 +157,9 @@ test('every program refuses a newer format by name, and changes nothing', async 
   await member.start().ready();
   await member.stop('SIGKILL');
   const dir = member.dataDir;
-  writeFileSync(join(dir, 'member', 'format'), '5\r\n');
+  writeFileSync(join(dir, 'member', 'format'), '6\r\n');
   const before = hashesOf(dir);
-  const refusal = /member\/format specifies data format 5, but this version of Quorate reads formats up to 4/;
+  const refusal = /member\/format specifies data format 6, but this version of Quorate reads formats up to 5/;
   equal(await serves(member), false);
   match(member.process.tail, refusal);
   const out = join(tempDir(t), 'out');

@@ -19,7 +19,6 @@ import { startCluster } from '../harness/cluster.js';
 import { Member, startMember } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
-import { releasedProgram } from '../harness/releases.js';
 import { tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
 
@@ -50,7 +49,7 @@ test('member/snap/db of a converted directory cannot be copied, but the whole di
   await outputOf(commandOf('quorateutl', 'verify', '--data-dir', member.dataDir));
   for (const program of ['etcd-3.5', 'etcd'])
     equal(await Object.assign(member, { program }).start().process.ended(), 2);
-  await Object.assign(member, { program: releasedProgram }).start().ready();
+  await Object.assign(member, { program: 'quorate' }).start().ready();
   equal((await member.connect().list({ prefix: 'a' })).pairs.length, 1);
 });
 

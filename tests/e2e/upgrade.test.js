@@ -1,9 +1,9 @@
-// Proves: a cluster with users, quotas and continuous backups goes from the last release to this version, back, and forward
-// again, member by member and under writes, with the commands of docs/how-to/upgrades.md. Nothing is lost, every member
-// enforces the permissions and the quotas all along, and both versions restore the backup.
-// `UPGRADE_ROUNDS` sets how often it goes back and forward again.
+// Proves: a cluster with users, quotas and continuous backups goes from the last release to this version, back by replacing
+// its members, and forward again, under writes and with the commands of docs/how-to/upgrades.md. Nothing is lost, every
+// member enforces the permissions and the quotas all along, and both versions restore the backup. A sole member goes back
+// by a snapshot. `UPGRADE_ROUNDS` sets how often the cluster goes back and forward again.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,9 +15,9 @@ import { serves } from '../harness/kill-points.js';
 import { Member } from '../harness/member.js';
 import { outputOf, run } from '../harness/processes.js';
 import { commandOf, root } from '../harness/programs.js';
-import { releasedProgram } from '../harness/releases.js';
+import { lastRelease, releasedProgram } from '../harness/releases.js';
 import { tempDir } from '../harness/scope.js';
-import { call, fillState, logIn, readState } from '../harness/stored-state.js';
+import { call, fillState, logIn, readState, restorable } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 
 const rounds = Number(process.env.UPGRADE_ROUNDS ?? 1);
@@ -36,13 +36,14 @@ const quotas = {
 
 const page = readFileSync(join(root, 'docs', 'how-to', 'upgrades.md'), 'utf8');
 
-/** Runs the page's command line that begins with these words. `values` replace the words that the reader would. */
-function documented(beginning, values) {
+/** Returns the page's command line that begins with these words. `values` replace the words that the reader would. */
+function lineOf(beginning, values) {
   const line = page.split('\n').find((each) => each.startsWith(beginning));
   ok(line, `docs/how-to/upgrades.md has no command ${beginning}`);
-  const [program, ...args] = line.split(' ').map((word) => values[word] ?? word);
-  return run(commandOf(program, ...args, asRoot));
+  return line.split(' ').map((word) => values[word] ?? word);
 }
+
+const documented = (beginning, values) => run(commandOf(...lineOf(beginning, values), asRoot));
 
 /** Starts the last release. Its tokens are signed, so that they survive the restarts. */
 async function startReleased(t, place, flags) {
@@ -117,6 +118,21 @@ async function untilLogIsDropped(workload) {
   await workload.writes(4 * missedWrites);
 }
 
+/** Removes a stopped member, and starts it again as a new one without data. */
+async function rejoin(cluster, member) {
+  const other = cluster.members.find((each) => each !== member);
+  const etcd = other.connect({ auth: { user: 'root', password: 'secret' } });
+  const retried = (what, change) => waitFor(what, () => change().then(Boolean, () => false));
+  const find = async () => (await etcd.cluster.members()).find(({ peerUrls }) => peerUrls.includes(member.peerUrl));
+  const { id } = await find();
+  await retried('the removal', () => etcd.cluster.remove(id).then(() => true));
+  rmSync(member.dataDir, { recursive: true });
+  await retried('the addition', () => etcd.cluster.add([member.peerUrl], { isLearner: true }));
+  await cluster.join(member).ready();
+  await retried('the promotion', async () => etcd.cluster.promote((await find()).id).then(() => true));
+  await etcd.close();
+}
+
 /** The first member is killed instead of stopped, because machines fail during upgrades too. */
 async function replaceAll(cluster, workload, program, needsSnapshot) {
   const leader = await cluster.leader();
@@ -125,9 +141,10 @@ async function replaceAll(cluster, workload, program, needsSnapshot) {
     if (member === (await cluster.leader())) await handOver(cluster, member);
     await member.stop(member === order[0] ? 'SIGKILL' : 'SIGTERM');
     await workload.writes(missedWrites);
-    if (needsSnapshot) await untilLogIsDropped(workload);
+    const goesBack = program === releasedProgram;
+    if (needsSnapshot && !goesBack) await untilLogIsDropped(workload);
     member.program = program;
-    await cluster.start(member).ready();
+    await (goesBack ? rejoin(cluster, member) : cluster.start(member).ready());
     if (needsSnapshot) await member.process.logged('applied snapshot');
     const values = { URL_OF_A_MEMBER: member.url };
     await waitFor('health', async () => (await documented('quoratectl endpoint health', values)).code === 0);
@@ -136,7 +153,7 @@ async function replaceAll(cluster, workload, program, needsSnapshot) {
 }
 
 function testUpgrade(how, flags) {
-  test(`a cluster upgrades and rolls back under writes, and members catch up from ${how}`, async (t) => {
+  test(`a cluster upgrades and goes back under writes, and members catch up from ${how}`, async (t) => {
     const place = folderPlace(t);
     const cluster = await startReleased(t, place, flags);
     const workload = await Workload.open(t, cluster, { rate, token: await logIn(cluster.urls[0]) });
@@ -165,23 +182,20 @@ const ways = {
 };
 for (const [how, flags] of seededPart(Object.entries(ways))) testUpgrade(how, flags);
 
-for (const signal of ['SIGTERM', 'SIGKILL']) {
-  test(`users, leases, alarms and v2 keys left at ${signal} survive the way back to the last release`, async (t) => {
-    const kinds = { users: true, v2: true };
-    const member = await Member.create(t, { flags: ['--snapshot-count=20', '--enable-v2', '--bcrypt-cost=4'] });
-    await member.start().ready();
-    await fillState(member.url, kinds);
-    const state = await readState(member.url, kinds);
-    await member.stop(signal);
-    member.program = releasedProgram;
-    ok(await serves(member), member.process.tail);
-    deepEqual(await readState(member.url, kinds), state);
-
-    await call(member.url, 'leaseRevoke', { ID: 4 }, await logIn(member.url));
-    const changed = await readState(member.url, kinds);
-    await member.stop(signal);
-    member.program = 'quorate';
-    ok(await serves(member), member.process.tail);
-    deepEqual(await readState(member.url, kinds), changed);
-  });
-}
+test('users, leases, alarms and v2 keys of a sole member survive the way back to the last release', async (t) => {
+  const kinds = { users: true, v2: true };
+  const member = await Member.create(t, { flags: ['--snapshot-count=20', '--enable-v2', '--bcrypt-cost=4'] });
+  await member.start().ready();
+  await fillState(member.url, kinds);
+  const state = await readState(member.url, kinds);
+  await member.stop();
+  const values = { 'going-back.db': join(tempDir(t), 'going-back.db'), DATA_DIR: member.dataDir };
+  const save = lineOf('quorateutl snapshot save', values);
+  await outputOf(commandOf(...save));
+  rmSync(member.dataDir, { recursive: true });
+  const restore = ['snapshot', 'restore', values['going-back.db'], '--bump-revision=0', ...restoreFlagsOf(member)];
+  await outputOf(commandOf(`quorateutl-${lastRelease.commit}`, ...restore));
+  member.program = releasedProgram;
+  ok(await serves(member), member.process.tail);
+  deepEqual(restorable(await readState(member.url, kinds)), restorable(state));
+});

@@ -1,5 +1,5 @@
 // Proves: real members tell when and by whom each revision was written, fill each other's gaps, and show users only to
-// root. The record changes no hash, and 0.8.0 runs on a directory that has it.
+// root. The record changes no hash, and begins with the upgrade from 0.8.0.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -86,9 +86,9 @@ test('a member that has missed writes asks the others, and only root sees users'
   equal((await as(first, 'root').history.writes(revisions))[0].user, 'ada');
 });
 
-test('0.8.0 runs on a directory with a write history, and the hashes equal those of etcd', async (t) => {
+test('the write history begins with the upgrade from 0.8.0, and the hashes equal those of etcd', async (t) => {
   const flags = ['--bcrypt-cost=4'];
-  const [ours, etcd] = await Promise.all(['quorate', 'etcd'].map((program) => startMember(t, { program, flags })));
+  const [ours, etcd] = await Promise.all([olderProgram, 'etcd'].map((program) => startMember(t, { program, flags })));
   await Promise.all([ours, etcd].map(addUsers));
   /** Alternates between users, which fills several records. */
   const write = async (member, count) => {
@@ -100,19 +100,16 @@ test('0.8.0 runs on a directory with a write history, and the hashes equal those
     deepEqual(await as(ours, 'root').maintenance.hash(), await as(etcd, 'root').maintenance.hash());
   };
   const usersOf = async (...revisions) => (await as(ours, 'root').history.writes(revisions)).map(({ user }) => user);
-  await writeBoth(1000);
-
-  ours.program = olderProgram;
-  await ours.restart();
-  await writeBoth(10);
-  for (const member of [ours, etcd]) await as(member, 'root').compact(500, { physical: true });
   await writeBoth(10);
 
   ours.program = 'quorate';
   await ours.restart();
+  await writeBoth(1000);
+  await ours.restart();
+  deepEqual(await usersOf(11, 12, 1011), [undefined, 'ada', 'root']);
+  const [last] = await as(ours, 'root').history.writes([1011]);
+  ok(last.notBefore instanceof Date, 'a graceful stop keeps the last times');
+  for (const member of [ours, etcd]) await as(member, 'root').compact(500, { physical: true });
   await writeBoth(2);
-  deepEqual(await usersOf(499, 500, 1001, 1002, 1021, 1022), [undefined, 'ada', 'root', undefined, undefined, 'ada']);
-  const [before, between] = await as(ours, 'root').history.writes([1001, 1002]);
-  ok(before.notBefore instanceof Date, 'a graceful stop keeps the last times');
-  equal(between.notAfter, undefined);
+  deepEqual(await usersOf(499, 500, 1012), [undefined, 'ada', 'ada']);
 });

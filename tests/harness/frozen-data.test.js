@@ -1,5 +1,6 @@
 // Proves: the data directories, snapshots and backups that released versions wrote open with all that those versions served
 // from them: keys, history, leases, alarms, users, v2 keys, and the writes that only the log has.
+
 import { deepEqual, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
@@ -18,14 +19,9 @@ import { Member } from './member.js';
 import { outputOf } from './processes.js';
 import { commandOf } from './programs.js';
 import { tempDir } from './scope.js';
+import { restorable } from './stored-state.js';
 
 const releases = readFrozen();
-
-/** A restore may found another cluster, and clear the alarms. */
-const restorable = (state) =>
-  JSON.parse(
-    JSON.stringify(state, (name, value) => (['cluster', 'member', 'alarms'].includes(name) ? undefined : value)),
-  );
 
 function lastLoggedIndex(dataDir) {
   const { wal } = openWal({ disk: new ReadOnlyDisk(), directory: join(dataDir, 'member', 'wal'), checksum });

@@ -94,13 +94,14 @@ export async function fillState(url, { users = false, v2 = false }) {
 }
 
 /**
- * Leaves a compressed value file in a new member. `fillState` may follow.
+ * Leaves a compressed value file with a dictionary in a new member. `fillState` may follow.
  *
  * @param {string} url
  */
 export async function fillCompressed(url) {
+  const shared = Array.from({ length: 100 }, (_, at) => at ** 3).join();
   for (let i = 0; i < 8; i++)
-    await call(url, 'put', { key: base64(`text/${i % 7}`), value: base64(`line ${i}\n`.repeat(1400)) });
+    await call(url, 'put', { key: base64(`text/${i % 7}`), value: base64(`${shared} ${i}\n`.repeat(16)) });
   await call(url, 'compact', { revision: 9, physical: true });
   const answer = await fetch(`${url}/v3/maintenance/defragment`, { method: 'POST', body: '{}' });
   if (!answer.ok) throw new Error(await answer.text());
@@ -157,3 +158,9 @@ export function hashesOf(dir) {
     return entry.isFile() ? `${path} ${createHash('md5').update(readFileSync(path)).digest('hex')}` : path;
   });
 }
+
+/** @type {(state: object) => object} A restore may found another cluster, and clear the alarms. */
+export const restorable = (state) =>
+  JSON.parse(
+    JSON.stringify(state, (name, value) => (['cluster', 'member', 'alarms'].includes(name) ? undefined : value)),
+  );

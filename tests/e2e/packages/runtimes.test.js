@@ -3,13 +3,17 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { valuesFolderOf } from '../../../dist/disk/data-dir/layout.js';
+import { readCatalog } from '../../../dist/disk/values/stopped-catalog.js';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
 import { selfSigned } from '../../../dist/net/tls/certificate.js';
 import { seededPart } from '../../../tools/test/seeded-part.ts';
-import { freePort } from '../../harness/member.js';
+import { freePort, startMember } from '../../harness/member.js';
 import { pageOf } from '../../harness/page.js';
 import { outputOf, run, TestProcess } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
 import { defer, tempDir } from '../../harness/scope.js';
+import { fillCompressed } from '../../harness/stored-state.js';
 import { waitFor } from '../../harness/wait.js';
 import { env, newProject, npmInstall, pack } from './project.js';
 import { runtimes } from './tools.js';
@@ -112,6 +116,22 @@ for (const [name, runtime] of seededPart(Object.entries(runtimes))) {
         servers.flatMap(({ stderr }) => otherThanLog(stderr)),
         [],
       );
+    });
+
+    test(`${name}: files with a dictionary that Node has written are read and written again`, async (t) => {
+      const member = await startMember(t);
+      await fillCompressed(member.url);
+      await member.connect().delete('text/3');
+      await member.connect().compact(10, { physical: true });
+      await member.stop();
+      const dir = member.dataDir;
+      ok(readCatalog(valuesFolderOf(dir))[0].index.dictionaryBytes > 0);
+      const hash = await outputOf(commandOf('quorateutl', 'hashkv', dir));
+      match(await quietly(program('quorateutl', 'verify', '--data-dir', dir)), /no damage found/);
+      equal((await quietly(program('quorateutl', 'hashkv', dir))).trim(), hash.trim());
+      await quietly(program('quorateutl', 'defrag', '--data-dir', dir));
+      match(await outputOf(commandOf('quorateutl', 'verify', '--data-dir', dir)), /no damage found/);
+      equal(await outputOf(commandOf('quorateutl', 'hashkv', dir)), hash);
     });
 
     test(`${name}: quorate dev`, async (t) => {

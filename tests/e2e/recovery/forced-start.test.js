@@ -48,13 +48,9 @@ test('a survivor that lagged raises its revision once, and keeps its IDs, leases
   match(survivor.process.stderr, /raising the revision and compacting the history/);
   const etcd = survivor.connect();
   await rejects(etcd.get('lost', { revision: seen }), /compacted/);
-  for (const [program, more] of [
-    ['quorate', [force]],
-    ['quorate', []],
-    [releasedProgram, []],
-  ]) {
+  for (const more of [[force], []]) {
     await survivor.stop('SIGKILL');
-    await restartWith(Object.assign(survivor, { program }), [...flags, ...more]);
+    await restartWith(survivor, [...flags, ...more]);
     const header = await headerOf(survivor);
     deepEqual([header.revision, idsOf(header)], [revision + bump, new Map(ids).get(survivor)]);
     const { pairs } = await survivor.connect().list({ prefix: '' });

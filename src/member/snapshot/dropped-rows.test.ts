@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { noLease } from '../../base/ids.js';
+import { Random } from '../../base/random.js';
 import { withBudget } from '../../base/tasks/work.js';
 import { committed, openStoredValues } from '../../disk/values/stored-values.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
@@ -30,9 +31,11 @@ for (const [layout, live, deadBetween, deadBytes] of [
     const values = openStoredValues(folder, { onFatal: (cause) => ok(false, String(cause)) });
     t.after(() => values.close().then(() => fs.rmSync(folder, { recursive: true })));
     const store = new Store({ index: new PagedKeyIndex(), values, leases });
+    // Random values, because compressed ones would be too small for a slice to reach its limit.
+    const random = new Random(1);
     const put = (key: string, bytes: number) => {
       const txn = store.begin();
-      txn.put(utf8(key), new Uint8Array(bytes), noLease);
+      txn.put(utf8(key), random.bytes(bytes), noLease);
       txn.end();
     };
     for (let i = 0; i < live; i++) {

@@ -1,8 +1,8 @@
 /** Damages the files of a member, which may be running, and waits for its scrub. */
 import { closeSync, openSync, readdirSync, readFileSync, readSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { crc32c } from '../../dist/base/hashes/crc32c.js';
 import { waitFor } from '../harness/wait.js';
+import { replaceText } from './value-blocks.ts';
 
 export function filesOf({ dataDir }, folder, end) {
   const path = join(dataDir, 'member', folder);
@@ -46,12 +46,9 @@ export function damageLog(member, random) {
 
 /** Changes a value in a stopped member so that no checksum shows it. */
 export function falsify(member, right, wrong) {
-  const isOurs = member.program === 'quorate';
-  const path = isOurs ? filesOf(member, 'snap/values', '.values')[0] : join(member.dataDir, 'member', 'snap', 'db');
-  const bytes = Buffer.from(readFileSync(path, 'latin1').replaceAll(right, wrong), 'latin1');
-  for (let at = 0; isOurs && at < bytes.length; at += 8 + bytes.readUInt32LE(at + 4))
-    bytes.writeUInt32LE(crc32c(bytes, at + 4, at + 8 + bytes.readUInt32LE(at + 4), 0) >>> 0, at);
-  writeFileSync(path, bytes);
+  if (member.program === 'quorate') return replaceText(member, right, wrong);
+  const path = join(member.dataDir, 'member', 'snap', 'db');
+  writeFileSync(path, readFileSync(path, 'latin1').replaceAll(right, wrong), 'latin1');
 }
 
 /** Waits until a pass that has begun after this call finds nothing, and the member is healthy. */

@@ -16,6 +16,7 @@ import { defer, tempDir } from '../harness/scope.js';
 import { call, hashesOf } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 import { falsify, filesOf, flipByte } from './live-damage.js';
+import { blockWith } from './value-blocks.ts';
 
 const values = Array.from({ length: 30 }, (_, i) => `right-${i + 10}-${'x'.repeat(3000)}`);
 const everything = { key: btoa('key/'), rangeEnd: btoa('key0') };
@@ -52,11 +53,9 @@ class Embedded {
 
   /** With `isLost`, the checksum of the block goes too. */
   damage(number, isLost = false) {
-    const [path] = filesOf(this, 'snap/values', '.values');
-    const bytes = fs.readFileSync(path);
-    const at = bytes.indexOf(values[number]);
-    if (isLost) fs.writeFileSync(path, bytes.fill(0, at - 256, at + 256));
-    else flipByte(path, at);
+    const { path, file, start, end } = blockWith(this, values[number]);
+    if (isLost) fs.writeFileSync(path, file.bytes.fill(0, start, end));
+    else flipByte(path, (start + end) >> 1);
   }
 }
 

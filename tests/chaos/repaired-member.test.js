@@ -1,14 +1,14 @@
 // Proves: a member whose values were damaged while it was stopped never serves them, gets the right ones from its peers,
 // and then counts toward the quorum again.
-import { deepEqual, equal, notDeepEqual, ok } from 'node:assert/strict';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startCluster } from '../harness/cluster.js';
 import { reportsDamage } from '../harness/damage-reports.js';
 import { outputOf } from '../harness/processes.js';
 import { commandOf } from '../harness/programs.js';
 import { waitFor } from '../harness/wait.js';
-import { filesOf } from './live-damage.js';
+import { flipByte } from './live-damage.js';
+import { blockWith } from './value-blocks.ts';
 
 const written = Array.from({ length: 100 }, (_, i) => [`key/${100 + i}`, `right value ${i}`]);
 
@@ -32,11 +32,8 @@ test('values that are damaged after a clean stop are repaired by the time they a
   for (const [key, value] of written) await waitFor('a put', () => etcd.put(key, value).catch(() => undefined));
   // The next start loads the saved index and reads no value, so only a read or the scrub can find the damage.
   await victim.stop();
-  const [path] = filesOf(victim, 'snap/values', '.values');
-  const intact = readFileSync(path);
-  const damaged = Buffer.from(intact.toString('latin1').replaceAll('right value 7', 'wrong value 7'), 'latin1');
-  notDeepEqual(damaged, intact);
-  writeFileSync(path, damaged);
+  const { path, start, end } = blockWith(victim, 'right value 7');
+  flipByte(path, (start + end) >> 1);
 
   await checkContent(cluster.start(victim));
   await waitFor('the end of the repair', async () => (await victim.metric('quorate_repair_in_progress')) === 0);

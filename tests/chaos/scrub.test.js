@@ -15,6 +15,7 @@ import { SmallDisk } from '../harness/small-disk.js';
 import { call } from '../harness/stored-state.js';
 import { waitFor } from '../harness/wait.js';
 import { damageLog, damageValues, falsify, filesOf, flipByte, untilScrubbedClean } from './live-damage.js';
+import { blockWith, findBlock } from './value-blocks.ts';
 
 const random = new Random(1);
 const scrubbing = ['--scrub-interval=200ms', '--hash-check-interval=0'];
@@ -37,9 +38,7 @@ async function fill(members) {
   await etcd.put('last', 'the-last-value');
   for (const member of members) {
     await member.connect().get('key');
-    const isStored = () =>
-      filesOf(member, 'snap/values', '.values').some((path) => readFileSync(path).includes('the-last'));
-    if (member.program === 'quorate') await waitFor('the values', isStored);
+    if (member.program === 'quorate') await waitFor('the values', () => findBlock(member, 'the-last'));
   }
   return etcd;
 }
@@ -137,7 +136,8 @@ test('damage below the page cache is found', async (t) => {
   member.dataDir = join(disk.path, 'data');
   await fill([member]);
   await untilScrubbedClean(member);
-  flipEach(disk.image, right);
+  const { file, start, end } = blockWith(member, right);
+  flipEach(disk.image, file.bytes.subarray(start, end));
   await untilSaid(member, 'the damaged file was not repaired');
   match(member.process.stderr, /scrub found a damaged file.*\.values.*are damaged/);
   equal(await ownValue(member), right);

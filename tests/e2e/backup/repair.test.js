@@ -7,7 +7,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { historiesOf, readChains } from '../../../dist/backup/chain.js';
 import { Random } from '../../../dist/base/random.js';
-import { damageLog, damageValues, falsify, filesOf } from '../../chaos/live-damage.js';
+import { damageLog, damageValues, falsify } from '../../chaos/live-damage.js';
+import { findBlock } from '../../chaos/value-blocks.ts';
 import { backupLog, folderPlace, Place, restoresLike, untilSaved } from '../../harness/backup-places.js';
 import { startCluster } from '../../harness/cluster.js';
 import { startMember } from '../../harness/member.js';
@@ -18,10 +19,7 @@ const unverified = '--backup-verify-interval=0';
 const quick = ['--backup-interval=100ms', unverified];
 const said = (member, text) => member.process.stderr.split(text).length - 1;
 const untilRepaired = (member) => waitFor('the repair', () => said(member, '"repaired this member"') > 0);
-const untilStored = (member, text) =>
-  waitFor('the values', () =>
-    filesOf(member, 'snap/values', '.values').some((path) => readFileSync(path).includes(text)),
-  );
+const untilStored = (member, text) => waitFor('the values', () => findBlock(member, text));
 
 async function isUnbroken(place, member) {
   await untilSaved(member);

@@ -163,7 +163,12 @@ function testUpgrade(how, flags) {
       // Once in each direction, because each snapshot costs 30 s.
       const needsSnapshot = how === 'snapshots' && pass < 2;
       const { problems, counts } = await workload.round(() => replaceAll(cluster, workload, program, needsSnapshot));
-      deepEqual(problems, []);
+      // The writers use every member, and a replaced one is a learner at first.
+      const isExpected = (problem) => program === releasedProgram && problem.endsWith('rpc not supported for learner');
+      deepEqual(
+        problems.filter((problem) => !isExpected(problem)),
+        [],
+      );
       t.diagnostic(`to ${program}: ${JSON.stringify(counts)}`);
       await checkBackup(t, place, cluster, program);
     }

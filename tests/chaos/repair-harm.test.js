@@ -120,7 +120,8 @@ test('members that are all damaged in different places repair each other', async
   const members = await filled(t);
   for (const [i, member] of members.entries()) {
     member.damage(3 * i + 1);
-    member.damage(3 * i + 15, true);
+    // A block has at most four of these values, and a lost one needs both other members as witnesses.
+    member.damage(5 * i + 12, true);
   }
   await all(members, (member) => member.start());
   await all(members, (member) => member.hasAll());

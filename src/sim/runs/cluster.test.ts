@@ -10,7 +10,7 @@ import { checkTotals, forRuns } from './runs.js';
 
 test('a cluster keeps its rules under faults, and recovers', async () => {
   const totals = noClusterTotals();
-  await forRuns('node tools/sim.js cluster --profile broad --seconds 30', [3, 8], (seed) =>
+  await forRuns('node tools/sim.js cluster --profile broad --seconds 30', [3, 23], (seed) =>
     simulateCluster(seed, totals, { profile: 'broad', ms: 30_000 }),
   );
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });

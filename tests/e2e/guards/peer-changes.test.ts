@@ -11,6 +11,8 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cluster, startCluster } from '../../harness/cluster.js';
 import { freePort, Member } from '../../harness/member.js';
+import { outputOf } from '../../harness/processes.js';
+import { commandOf } from '../../harness/programs.js';
 import { tempDir } from '../../harness/scope.js';
 import { waitFor } from '../../harness/wait.js';
 import {
@@ -74,7 +76,10 @@ test('members of etcd and of 0.9.0 stay, join, leave and come back', async (t) =
     await remove(cluster, joined, current);
     await checkMembers(cluster.members, 'closed');
   }
-  await restartAs(old, unprovenRelease);
+  // 0.9.0 cannot open the directory any more, so only etcd can come back under the same ID.
+  await etcd.stop();
+  await outputOf(commandOf('quorateutl', 'revert', '--data-dir', etcd.dataDir, '--etcd-version=3.7'));
+  await Object.assign(etcd, { program: 'etcd' }).start().ready();
   await checkMembers(cluster.members, 'open');
 });
 

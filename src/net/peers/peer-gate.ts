@@ -194,7 +194,7 @@ export class PeerGate {
   }
 
   /**
-   * A sender without a proof may have just gone back to etcd or 0.9.0, or have joined or moved while this member was down.
+   * A sender without a proof may have just gone back to etcd, or be an older member that joined or moved meanwhile.
    * Its request waits until the next dial or a peer has told, because etcd repeats its first proposal only after seconds.
    */
   #awaitOlderMember(id: MemberId, done: () => void): void {

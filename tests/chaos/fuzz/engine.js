@@ -46,10 +46,11 @@ function processorMs() {
 /**
  * @param {string} name
  * @param {Target} target
- * @param {{ seed: number, inputs: number, onInput?: (input: Bytes) => void }} options
+ * @param {{ seed: number, inputs: number, isTimed?: boolean, onInput?: (input: Bytes) => void }} options
  * @returns {Promise<Outcome>}
  */
-export async function fuzz(name, target, { seed, inputs, onInput = () => {} }) {
+export async function fuzz(name, target, { seed, inputs, isTimed = true, onInput = () => {} }) {
+  const msMax = isTimed ? processorMsMax : Number.POSITIVE_INFINITY;
   const random = new Random(seed);
   const outcome = { inputs: 0, accepted: 0, slowestMs: 0 };
   const { corpusSize = 48, words, inPlace = false, bytesMax = Number.POSITIVE_INFINITY } = target;
@@ -60,7 +61,7 @@ export async function fuzz(name, target, { seed, inputs, onInput = () => {} }) {
   }
   for (const input of [...corpus, ...foundInputs(name), ...(target.found ?? []).map(utf8)]) {
     onInput(input);
-    const verdict = await measuredVerdict(target, input);
+    const verdict = await measuredVerdict(target, input, msMax);
     if (verdict === false && corpus.includes(input))
       return { ...outcome, finding: { input, error: 'a valid input is refused' } };
     if (typeof verdict !== 'boolean') return { ...outcome, finding: { input, error: describe(verdict) } };
@@ -93,9 +94,9 @@ export async function fuzz(name, target, { seed, inputs, onInput = () => {} }) {
     }
     const tookMs = processorMs() - beganMs;
     outcome.slowestMs = Math.max(outcome.slowestMs, tookMs);
-    if (tookMs < processorMsMax && externalBytes() - bytesBefore < allocationBytesMax / 2) continue;
+    if (tookMs < msMax && externalBytes() - bytesBefore < allocationBytesMax / 2) continue;
     for (const input of batch) {
-      const verdict = await measuredVerdict(target, input);
+      const verdict = await measuredVerdict(target, input, msMax);
       if (verdict instanceof Error) return { ...outcome, finding: { input, error: describe(verdict) } };
     }
   }
@@ -120,14 +121,14 @@ function verdictOf(target, input) {
   }
 }
 
-/** @type {(target: Target, input: Bytes) => Promise<boolean | Error>} */
-async function measuredVerdict(target, input) {
+/** @type {(target: Target, input: Bytes, msMax: number) => Promise<boolean | Error>} */
+async function measuredVerdict(target, input, msMax) {
   // Garbage that is collected during the run would hide what the run allocates.
   if (externalBytes() > 2 * allocationBytesMax) for (let i = 0; i < 2; i++) globalThis.gc?.();
   const [beganMs, before] = [processorMs(), externalBytes()];
   const verdict = await verdictOf(target, input);
   const bytes = externalBytes() - before;
-  if (processorMs() - beganMs > processorMsMax) return new Error(`more than ${processorMsMax} ms were spent`);
+  if (processorMs() - beganMs > msMax) return new Error(`more than ${msMax} ms were spent`);
   return bytes > allocationBytesMax ? new Error(`${bytes >>> 20} MiB were allocated`) : verdict;
 }
 

@@ -49,3 +49,15 @@ test('a seed replays its inputs', async () => {
   deepEqual(await inputsOf(1), await inputsOf(1));
   notDeepEqual(await inputsOf(1), await inputsOf(2));
 });
+
+test('a slow input is a finding, unless the run is untimed', async (t) => {
+  let user = 0;
+  t.mock.method(process, 'cpuUsage', () => ({ user, system: 0 }));
+  const parse = () => {
+    user += 3e6;
+    return true;
+  };
+  const slow = { valid: () => 'a', corpusSize: 1, parse };
+  match((await fuzz('none', slow, { seed: 1, inputs: 1 })).finding.error, /more than 2000 ms were spent/);
+  equal((await fuzz('none', slow, { seed: 1, inputs: 1, isTimed: false })).finding, undefined);
+});

@@ -2,7 +2,7 @@
 /**
  * Fuzzes the parsers. See docs/internals/fault-testing.md.
  *
- *     node tests/chaos/fuzz/run.js [--inputs 1000000] [--seed 2] [PREFIX...]
+ *     node tests/chaos/fuzz/run.js [--inputs 1000000] [--seed 2] [--untimed] [PREFIX...]
  */
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
@@ -15,6 +15,7 @@ const { values, positionals } = parseArgs({
   options: {
     inputs: { type: 'string', default: '4000' },
     seed: { type: 'string', default: '1' },
+    untimed: { type: 'boolean' },
   },
   allowPositionals: true,
 });
@@ -51,7 +52,7 @@ function report(name, { inputs, accepted, slowestMs, finding }) {
 
 const folder = new URL('./targets/', import.meta.url);
 for (const file of readdirSync(folder).sort())
-  await supervise({ module: new URL(file, folder).href, prefixes, seed, inputs }, report);
+  await supervise({ module: new URL(file, folder).href, prefixes, seed, inputs, isTimed: !values.untimed }, report);
 if (passed + failed === 0) console.error(`no target begins with ${prefixes.join(' or ')}`);
 console.log(`\ntests: ${passed} passed, ${failed} failed`);
 process.exitCode = failed > 0 || passed === 0 ? 1 : 0;

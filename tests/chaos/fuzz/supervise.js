@@ -12,7 +12,7 @@ const inputBytesMax = 1 << 20;
 /**
  * Runs the targets of a module, and reports each when it has ended.
  *
- * @param {Pick<import('./worker.js').Job, 'module' | 'prefixes' | 'seed' | 'inputs'> & { hangMs?: number }} options
+ * @param {Pick<import('./worker.js').Job, 'module' | 'prefixes' | 'seed' | 'inputs' | 'isTimed'> & { hangMs?: number }} options
  * @param {(name: string, outcome: Outcome) => void} report
  */
 export async function supervise({ hangMs = 60_000, ...options }, report) {

@@ -10,12 +10,13 @@ import { fuzz } from './engine.js';
  * @property {string[]} done
  * @property {number} seed
  * @property {number} inputs
+ * @property {boolean} [isTimed]
  * @property {Int32Array} progress The number of inputs that were begun, and the length of the current one.
  * @property {Uint8Array} current
  */
 
 /** @type {Job} */
-const { module, prefixes, done, seed, inputs, progress, current } = workerData;
+const { module, prefixes, done, seed, inputs, isTimed, progress, current } = workerData;
 /** @type {{ targets: Record<string, import('./engine.js').Target> }} */
 const { targets } = await import(module);
 
@@ -31,5 +32,5 @@ Error.stackTraceLimit = 0;
 for (const [name, target] of Object.entries(targets)) {
   if (done.includes(name) || !prefixes.some((prefix) => name.startsWith(prefix))) continue;
   parentPort?.postMessage({ name });
-  parentPort?.postMessage({ name, outcome: await fuzz(name, target, { seed, inputs, onInput }) });
+  parentPort?.postMessage({ name, outcome: await fuzz(name, target, { seed, inputs, isTimed, onInput }) });
 }

@@ -23,8 +23,11 @@ import { ResponseHeader } from '../wire/messages/response-header.js';
 import { type DecodeFailure, unaryDecodeError } from '../wire/proto/failure.js';
 import { Writer } from '../wire/proto/writer.js';
 
-/** A larger buffer is replaced after use, so that one big response does not hold memory forever. */
-const reusedBytesMax = 1 << 20;
+/**
+ * A larger buffer is replaced after use, so that one big response does not hold memory forever. A buffer grows by
+ * doubling, so this is twice the largest value that a member accepts by default, and its key.
+ */
+const reusedBytesMax = 3.25 * 2 ** 20;
 
 export class Responder {
   readonly member: MemberApi;

@@ -42,22 +42,19 @@ export function sendMessage<S extends Stream>(
     sender.sent(stream, length);
     return;
   }
-  const left = length - sendFrames(sender, stream, message, start, end);
+  let left = length - sendFrames(sender, stream, message, start, end);
   if (left === 0 && last) sender.end(stream, 'data');
   if (left === 0) return;
   sender.beginFrame(stream);
-  if (left < length) {
-    sender.enqueue(stream, owned ? message.subarray(end - left, end) : message.slice(end - left, end));
-  } else if (owned && end - start > 1024) {
-    const prefix = new Uint8Array(messagePrefixBytes);
-    writePrefix(prefix, 0, end - start);
-    sender.enqueue(stream, prefix);
-    sender.enqueue(stream, message.subarray(start, end));
-  } else {
-    const copy = new Uint8Array(length);
-    copyBytes(copy, writePrefix(copy, 0, end - start), message, start, end);
-    sender.enqueue(stream, copy);
+  if (left === length) {
+    const isShort = end - start <= 1024;
+    const head = new Uint8Array(isShort ? length : messagePrefixBytes);
+    copyBytes(head, writePrefix(head, 0, end - start), message, start, isShort ? end : start);
+    sender.enqueue(stream, head);
+    left -= head.length;
   }
+  if (owned) sender.enqueue(stream, message.subarray(end - left, end));
+  else sender.enqueueCopy(stream, message, end - left, end);
   if (last) stream.pendingEnd = 'data';
   sender.pumpStream(stream);
 }

@@ -151,3 +151,19 @@ test('a stream that ends in the middle of a message is an error', () => {
   deepEqual(taker.messages, []);
   ok(taker.partsTaken > 0);
 });
+
+test('large messages that must wait take turns with the same memory, and their sender may reuse its own', () => {
+  const { pipe, taker, serverCall } = setUp();
+  const buffers = new Set<ArrayBufferLike>();
+  const message = filled(900_000);
+  for (let i = 0; i < 10; i++) {
+    const reused = message.slice();
+    serverCall.send(reused);
+    reused.fill(0);
+    for (const stream of pipe.server.http2.sender.waiting()) for (const { buffer } of stream.queue) buffers.add(buffer);
+    pipe.settle();
+    equal(Buffer.compare(taker.messages[i] as Bytes, message), 0);
+  }
+  const bytes = buffers.values().reduce((sum, { byteLength }) => sum + byteLength, 0);
+  ok(bytes > 0 && bytes < 2 * message.length, `${bytes} bytes`);
+});

@@ -8,7 +8,7 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { HpackEncoder, type RepeatedBlock } from './hpack-encoder.js';
 import { defaultSendLimits } from './limits.js';
-import { type ChunkPool, Output } from './output.js';
+import { type ChunkPool, chunkBytes, Output } from './output.js';
 import {
   flag,
   frameBytesMax,
@@ -119,6 +119,17 @@ export class Sender<S extends Stream> {
   enqueuePooled(stream: S, chunk: Bytes): void {
     this.#pooled.add(chunk);
     this.enqueue(stream, chunk);
+  }
+
+  /** Queues a copy of `bytes[start, end)`. It fills pooled chunks, because new buffers cause full garbage collections. */
+  enqueueCopy(stream: S, bytes: Bytes, start: number, end: number): void {
+    let at = start;
+    for (; at + chunkBytes <= end; at += chunkBytes) {
+      const chunk = this.output.pool.allocate();
+      copyBytes(chunk, 0, bytes, at, at + chunkBytes);
+      this.enqueuePooled(stream, chunk);
+    }
+    if (at < end) this.enqueue(stream, bytes.slice(at, end));
   }
 
   /** Replaces the stream's queued chunks by copies, so that the buffers that they are cut from can be freed. */

@@ -199,6 +199,8 @@ class MistakeRun {
     }
     cluster.start(cluster.voters);
     await this.#untilAllServe();
+    // A crash that was planned after the last write of a start would come during the reads.
+    for (const { world } of cluster.voters) world.disk.crashAtCall = Number.POSITIVE_INFINITY;
     for (const machine of cluster.voters) {
       await cluster.leader();
       assert((await this.#read(machine)) || (await this.#read(machine)), () => `${machine.describe()} serves no read`);

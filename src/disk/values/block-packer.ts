@@ -26,9 +26,6 @@ import { type Dictionary, isZstd } from './dictionary.js';
 /** A block that shrinks less is not worth unpacking for each read. */
 const ratioMax = 0.9;
 
-/** In a run of blocks that do not shrink, as with encrypted values, only every so many are tried. */
-const misses = { triedMax: 8, interval: 16 };
-
 const readBack = byteView(new Uint8Array(frameBytesMax));
 const unlimited = new Budget();
 
@@ -36,20 +33,15 @@ export class BlockPacker {
   readonly #output = new Writer(blockBytesMax);
   #stored = byteView(this.#output.bytes);
   readonly #rows = new Block();
-  /** The blocks since the last one that has shrunk. */
-  #misses = 0;
 
   /**
    * Returns the writer's block as it is stored, valid until the packer or the writer is used again. Charges `budget`
    * the bytes that it compresses, and pauses within a large value when that is spent.
    */
   *pack(writer: BlockWriter, dictionary: Dictionary, budget = unlimited): Work<Bytes> {
-    const isTried = this.#misses < misses.triedMax || this.#misses % misses.interval === 0;
     // A file of format 4 grows only while the disk has no inode for a new one.
-    const compressed =
-      isTried && isZstd(dictionary) ? yield* this.compress(writer, dictionary.codec, budget) : undefined;
+    const compressed = isZstd(dictionary) ? yield* this.compress(writer, dictionary.codec, budget) : undefined;
     const hasShrunk = compressed !== undefined && compressed.length <= ratioMax * writer.length;
-    this.#misses = hasShrunk ? 0 : this.#misses + 1;
     return hasShrunk ? compressed : seal(writer.bytes, blockKind.plain);
   }
 

@@ -33,18 +33,18 @@ test('values of any size are read back, at once or on demand', () => {
   }
 });
 
-test('blocks that do not shrink are plain, and few of a long run are tried', (t) => {
+test('blocks that do not shrink are plain, and no run of them keeps another from being compressed', () => {
   const [packer, random] = [new BlockPacker(), new Random(1)];
   const packsPlain = (value: Bytes) => {
     const writer = new BlockWriter();
     writer.add(1, 0, false, value);
     return isPlain(finish(packer.pack(writer, noDictionary)));
   };
-  const { mock } = t.mock.method(Zstd.prototype, 'compress');
-  for (let i = 0; i < 200; i++) ok(packsPlain(random.bytes(3000)));
-  ok(mock.callCount() < 25, `${mock.callCount()} were tried`);
-  ok(Array.from({ length: 32 }, () => packsPlain(textOf(3000))).lastIndexOf(true) < 16);
-  for (let i = 0; i < 40; i++) equal(packsPlain(i % 2 ? textOf(3000) : random.bytes(3000)), i % 2 === 0);
+  for (const length of [10, 3000])
+    for (let run = 1; run < 40; run++) {
+      for (let i = 0; i < run; i++) ok(packsPlain(random.bytes(length)));
+      equal(packsPlain(textOf(3000)), false);
+    }
 });
 
 test('a block is stored plain if a frame does not unpack to its original', (t) => {

@@ -43,6 +43,8 @@ export interface Target {
 const tickMs = 25;
 const defaultTimeoutMs = 180_000;
 const readBufferBytes = 65_536;
+/** A client keeps at most 1 MiB of output chunks, because a program may have many clients. */
+const idleChunksMax = 16;
 /** Gates the use of TCP resets, which are untested on Bun and Deno. */
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
@@ -54,7 +56,7 @@ const certificateHint = '; it may have rejected the client certificate';
 
 export class Dialer {
   readonly turn: Turn;
-  readonly #pool = new ChunkPool();
+  readonly #pool = new ChunkPool(idleChunksMax);
   /** All sockets read into this buffer, one at a time. It is not a `Buffer`, because `slice` must return a copy. */
   readonly #readBuffer = new Uint8Array(readBufferBytes);
   readonly #h2Sockets = new Set<Http2Socket<ClientCall>>();

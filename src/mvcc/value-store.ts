@@ -70,8 +70,8 @@ export interface ValueStore {
   readonly space?: DiskSpace | undefined;
   /** The memory used to locate the values on disk. */
   readonly memoryBytes?: number;
-  /** The size of the files as they are stored, as a `BlurredSize`. `sizeBytes` counts uncompressed bytes. */
-  readonly compressedBytes?: number;
+  /** The size of the files as they are stored. `sizeBytes` counts uncompressed bytes. */
+  readonly diskBytes?: number;
   /** The size of the dropped rows that still take space. */
   readonly backlogBytes?: number;
   /** A faster CRC-32C than the core has, for hashing the values. */

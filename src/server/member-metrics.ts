@@ -37,7 +37,7 @@ export function updateMetrics(assembled: AssembledMember, counters: Counters): v
   mvcc.keys = state.keys;
   mvcc.sizeBytes = state.sizeBytes;
   mvcc.sizeInUseBytes = state.sizeInUseBytes;
-  mvcc.compressedBytes = store.values.compressedBytes ?? mvcc.sizeBytes;
+  mvcc.compressedBytes = store.values.diskBytes ?? mvcc.sizeBytes;
   mvcc.backlogBytes = store.values.backlogBytes ?? 0;
   mvcc.openReads = store.pins.size;
   mvcc.watchStreams = hub.streams;

@@ -6,7 +6,7 @@ export interface DiskSpace {
   readonly shortage: Fields | undefined;
   /** The space that is left before a shortage, as a multiple of the space reserved for updates. */
   readonly headroom: number;
-  /** The free space, excluding the space reserved for updates. It is a `BlurredSize`, and so may be published. */
+  /** The free space, excluding the space reserved for updates. */
   readonly growthBytes: number;
   /** Whether the file system has rejected a write, so that the member is using its reserve. */
   readonly isExhausted: boolean;

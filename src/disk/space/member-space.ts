@@ -4,7 +4,6 @@
  */
 import { join } from 'node:path';
 import type { Fields, Logger } from '../../base/logger.js';
-import { BlurredSize } from '../../base/metrics/blurred-size.js';
 import type { DiskCounters } from '../../base/metrics/counters.js';
 import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { quarantineIn } from '../../repair/damage/quarantine.js';
@@ -65,7 +64,6 @@ export class MemberSpace implements DiskSpace {
   readonly #volumes: readonly Volume[];
   readonly #io: Io;
   readonly #options: MemberSpaceOptions;
-  readonly #published: Record<'available' | 'growth', BlurredSize>;
   #consumers: SpaceConsumers | undefined;
   #cancelTick: (() => void) | undefined;
   #startedMs = 0;
@@ -89,7 +87,6 @@ export class MemberSpace implements DiskSpace {
     const { io = nodeIo, dataDir, walDir } = options;
     this.#io = io;
     this.#options = options;
-    this.#published = { available: new BlurredSize(io), growth: new BlurredSize(io) };
     const shared = { ...options, onDiskFull: () => this.#updateHeadroom() };
     const dataBytes = () => this.#consumers?.values.sizeBytes() ?? 0;
     this.data = new Volume({
@@ -142,9 +139,7 @@ export class MemberSpace implements DiskSpace {
   }
 
   get growthBytes(): number {
-    return this.#published.growth.lowerBound(
-      this.#headroomBytes - 2 * this.#inFlightBytes - this.#updateAllowanceBytes,
-    );
+    return Math.max(0, this.#headroomBytes - 2 * this.#inFlightBytes - this.#updateAllowanceBytes);
   }
 
   get isExhausted(): boolean {
@@ -276,7 +271,7 @@ export class MemberSpace implements DiskSpace {
     this.#updateAllowanceBytes = Math.min(this.#io.scaled(updateAllowanceBytesMax), fullest.sizeBytes / 16);
     const isKnown = Number.isFinite(fullest.sizeBytes);
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
-    counters.availableBytes = isKnown ? this.#published.available.lowerBound(fullest.availableBytes) : 0;
+    counters.availableBytes = isKnown ? fullest.availableBytes : 0;
     counters.reservedBytes = fullest.reservedBytes;
     counters.setAsideBytes = fullest === this.data ? this.#quarantineBytes : 0;
   }

@@ -25,13 +25,15 @@ export interface AppenderDeps {
   readonly fileBytes: number;
   readonly valueFiles: ValueFiles;
   readonly changes: Changes;
+  /** Whether authentication is enabled. Rows are then compressed one by one, without a dictionary. */
+  readonly hasUsers: () => boolean;
 }
 
 export class Appender {
   /** The block that is being filled. */
   readonly writer: BlockWriter;
   readonly #deps: AppenderDeps;
-  readonly #packer = new BlockPacker();
+  readonly #packer: BlockPacker;
   /** The compression of a large value in `writer`, which runs ahead of `finishBlock`, and then its result. */
   #packing: Work<void> | undefined;
   #packed: Bytes | undefined;
@@ -43,6 +45,7 @@ export class Appender {
 
   constructor(deps: AppenderDeps) {
     this.#deps = deps;
+    this.#packer = new BlockPacker(deps.hasUsers);
     this.writer = new BlockWriter(deps.io);
     this.#sample = new Sample(deps.io, deps.fileBytes);
     this.#spanBytes = sampleSpan.firstShare * deps.fileBytes;
@@ -86,12 +89,13 @@ export class Appender {
   /** Compresses the current block, which must have a row, and queues it for the next commit. */
   finishBlock(): void {
     const { writer } = this;
-    const { valueFiles, changes, fileBytes } = this.#deps;
+    const { valueFiles, changes, fileBytes, hasUsers } = this.#deps;
     const { last } = valueFiles;
     finish(this.#packing ?? this.#pack());
     this.#packing = undefined;
     changes.addBlock(last, writer, this.#packed as Bytes, this.#fileDictionary);
-    this.#takeSample();
+    if (hasUsers()) this.#dictionary = noDictionary;
+    else this.#takeSample();
     writer.clear();
     const lacksDictionary = last.dictionary === noDictionary && this.#dictionary !== noDictionary;
     if (last.plainBytes >= fileBytes || lacksDictionary) valueFiles.tryRotate();

@@ -3,6 +3,9 @@
  *
  * Rule: each frame is unpacked and compared before it is stored, because the log that has the original will be deleted.
  * If they differ, the block is stored plain.
+ *
+ * Rule: while the cluster has users, no frame refers to another row. A value shrinks by what it shares with the others,
+ * so a user could write guesses, and learn from the size on disk what it may not read.
  */
 import { byteView } from '../../base/byte-view.js';
 import type { Bytes } from '../../base/bytes.js';
@@ -21,7 +24,7 @@ import {
   seal,
 } from './block-format.js';
 import type { BlockWriter } from './block-writer.js';
-import { type Dictionary, isZstd } from './dictionary.js';
+import { type Dictionary, isZstd, noDictionary } from './dictionary.js';
 
 /** A block that shrinks less is not worth unpacking for each read. */
 const ratioMax = 0.9;
@@ -34,15 +37,25 @@ export class BlockPacker {
   #stored = byteView(this.#output.bytes);
   readonly #rows = new Block();
 
+  constructor(private readonly hasUsers = () => false) {}
+
   /**
    * Returns the writer's block as it is stored, valid until the packer or the writer is used again. Charges `budget`
    * the bytes that it compresses, and pauses within a large value when that is spent.
    */
   *pack(writer: BlockWriter, dictionary: Dictionary, budget = unlimited): Work<Bytes> {
-    // A file of format 4 grows only while the disk has no inode for a new one.
-    const compressed = isZstd(dictionary) ? yield* this.compress(writer, dictionary.codec, budget) : undefined;
+    const codec = this.#codecFor(writer, dictionary);
+    const compressed = codec && (yield* this.compress(writer, codec, budget));
     const hasShrunk = compressed !== undefined && compressed.length <= ratioMax * writer.length;
     return hasShrunk ? compressed : seal(writer.bytes, blockKind.plain);
+  }
+
+  #codecFor({ rows, length }: BlockWriter, dictionary: Dictionary): Zstd | undefined {
+    // A file of format 4 grows only while the disk has no inode for a new one.
+    if (!isZstd(dictionary)) return undefined;
+    if (!this.hasUsers()) return dictionary.codec;
+    // A frame that was made without a dictionary unpacks with any. The rows of a small block would share one frame.
+    return rows === 1 || length > blockBytesMax ? noDictionary.codec : undefined;
   }
 
   /** Like `pack`, but returns a zstd block whatever its size, or undefined if a frame fails its round trip. */

@@ -50,6 +50,7 @@ export interface CollectorDeps {
   readonly appendedBytes: () => number;
   readonly isLive: (main: number, sub: number) => boolean;
   /** Whether to copy files even if less than half of their data is dropped. */
+  readonly hasUsers: () => boolean;
   readonly isNearQuota: () => boolean;
   /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
   readonly wake: () => void;
@@ -278,7 +279,7 @@ export class Collector {
   }
 
   #startCopy(files: readonly ValueFile[]): void {
-    const { io, folder, valueFiles, changes, wake, reserve, appendedBytes } = this.#deps;
+    const { io, folder, valueFiles, changes, wake, reserve, appendedBytes, hasUsers } = this.#deps;
     const startedMs = io.nowMs();
     const liveBytes = Math.round(files.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
     const neededBytes = this.#copyBytesOf(files);
@@ -289,7 +290,7 @@ export class Collector {
       omitted: valueFile.copyDroppedBits(changes.droppedIn(valueFile)),
     }));
     const dictionary = this.#dictionaryToKeep(files);
-    const copy: Copy = { sources, liveBytes, dictionary, into: valueFiles.create(), isComplete: false };
+    const copy: Copy = { sources, liveBytes, dictionary, hasUsers, into: valueFiles.create(), isComplete: false };
     this.#copy = copy;
     const checkAbort = () => {
       if (this.#isStopped) throw new Error('the store is closing');

@@ -2,6 +2,7 @@
  * Opens the files of a value store, and connects the components that work on them in the background. `Committer` makes
  * changes durable. Between two commits, `Collector` reclaims space and the catalog maintains its files.
  */
+import { authEnabledKey, buckets } from '../../mvcc/buckets.js';
 import type { DiskReserve } from '../space/disk-reserve.js';
 import { Appender } from './appender.js';
 import { BlockCache } from './block-cache.js';
@@ -60,7 +61,8 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     throw cause;
   }
   const changes = new Changes(io);
-  const appender = new Appender({ io, fileBytes: deps.fileBytes, valueFiles, changes });
+  const hasUsers = () => catalog.get(buckets.auth, authEnabledKey)?.[0] === 1;
+  const appender = new Appender({ io, fileBytes: deps.fileBytes, valueFiles, changes, hasUsers });
   const betweenCommits = async () => {
     await collector.install();
     if (!collector.isStopped) await catalog.maintain();
@@ -75,6 +77,7 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     catalog,
     valueFiles,
     changes,
+    hasUsers,
     reserve,
     wake: () => committer.wake(),
     onCopyFailed: failed,

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { defragmented, newFolder, onFatal, openSmall, trackRemovals } from '../fixtures/value-stores.js';
-import { nodeIo } from '../node-io.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 test('the backlog is the dropped rows that still take space', async () => {
@@ -77,22 +76,4 @@ test('the size on disk is that of the files, including those that a view holds',
   equal(store.diskBytes, filesBytes());
   ok(store.diskBytes < store.sizeBytes() / 5);
   await store.close();
-});
-
-test('the published size does not show how many bytes a value shares with another', async () => {
-  const sizes = new Set<number>();
-  for (const guess of ['s3cr3t-of-another-user', 's3cr3t-of-xxxxxxxxxxxx', 'qwertyuiopasdfghjklzxc']) {
-    const store = openStoredValues(newFolder(), { onFatal, io: { ...nodeIo, random: (below) => below >>> 1 } });
-    for (let main = 1; main <= 500; main++) store.append(main, 0, false, new Uint8Array(4000));
-    await committed(store);
-    const before = store.compressedBytes;
-    for (const [sub, text] of ['s3cr3t-of-another-user', guess].entries())
-      store.append(501, sub, false, utf8(text.padEnd(300)));
-    await committed(store);
-    sizes.add(store.diskBytes);
-    equal(store.compressedBytes, before);
-    ok(before >= store.diskBytes && before < store.sizeBytes());
-    await store.close();
-  }
-  ok(sizes.size > 1, 'the exact size does');
 });

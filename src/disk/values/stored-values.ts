@@ -12,7 +12,6 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
-import { BlurredSize } from '../../base/metrics/blurred-size.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
 import type { DiskSpace } from '../../base/storage/disk-space.js';
 import { cacheSizesMax } from '../../member/config/memory-plan.js';
@@ -89,7 +88,6 @@ export class StoredValues implements ValueStore {
   readonly #unwrittenBytesMax: number;
   readonly #counters: DiskCounters;
   readonly #heldFiles: HeldFiles;
-  readonly #publishedSize: BlurredSize;
   readonly #openComponents: () => StoreComponents;
   #components: StoreComponents;
   /**
@@ -108,7 +106,6 @@ export class StoredValues implements ValueStore {
     const { io = nodeIo } = options;
     this.io = io;
     this.space = options.space;
-    this.#publishedSize = new BlurredSize(io);
     this.#counters = options.counters ?? new DiskCounters();
     this.quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
     // Space in the last file cannot be reclaimed, so keep that file small relative to the quota.
@@ -297,10 +294,6 @@ export class StoredValues implements ValueStore {
       (bytes, file) => bytes + file.writtenBytes,
       catalog.manifest.length + this.#counters.heldBytes,
     );
-  }
-
-  get compressedBytes(): number {
-    return Math.min(this.sizeBytes(), this.#publishedSize.upperBound(this.diskBytes));
   }
 
   get backlogBytes(): number {

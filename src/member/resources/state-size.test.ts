@@ -5,8 +5,8 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import { estimateSizeLimit } from './state-size.js';
 
 const growthBytes = 20e6;
-function estimate(sizeBytes: number, compressedBytes: number): number {
-  const values = { sizeBytes: () => sizeBytes, compressedBytes, space: { growthBytes } } as unknown as ValueStore;
+function estimate(sizeBytes: number, diskBytes: number): number {
+  const values = { sizeBytes: () => sizeBytes, diskBytes, space: { growthBytes } } as unknown as ValueStore;
   return estimateSizeLimit(values, 1, Number.POSITIVE_INFINITY);
 }
 

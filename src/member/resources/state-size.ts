@@ -47,10 +47,7 @@ const unwrittenBytes = 8 << 20;
 export function estimateSizeLimit(values: ValueStore, stateBytes: number, stateBytesMax: number): number {
   const sizeBytes = Math.max(1, values.sizeBytes());
   const perMemoryByte = Math.max(sizeBytes / Math.max(1, stateBytes), 1 / memoryPerStoredByte);
-  const perDiskByte = Math.max(
-    1,
-    (sizeBytes + unwrittenBytes) / ((values.compressedBytes ?? sizeBytes) + unwrittenBytes),
-  );
+  const perDiskByte = Math.max(1, (sizeBytes + unwrittenBytes) / ((values.diskBytes ?? sizeBytes) + unwrittenBytes));
   const byMemory = Math.max(0, stateBytesMax - stateBytes) * perMemoryByte;
   const byDisk = (values.space?.growthBytes ?? Number.POSITIVE_INFINITY) * perDiskByte;
   return Math.min(Math.floor(sizeBytes + Math.min(byMemory, byDisk)), Number.MAX_SAFE_INTEGER);

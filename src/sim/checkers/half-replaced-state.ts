@@ -15,15 +15,7 @@ import { assert } from './checker.js';
 
 /** Properties that reveal no content: memory and disk usage, and the lists of waiting readers. */
 const allowed = {
-  values: new Set([
-    'space',
-    'memoryBytes',
-    'compressedBytes',
-    'backlogBytes',
-    'checksum',
-    'sizeBytes',
-    'sizeInUseBytes',
-  ]),
+  values: new Set(['space', 'memoryBytes', 'diskBytes', 'backlogBytes', 'checksum', 'sizeBytes', 'sizeInUseBytes']),
   store: new Set(['values', 'counters', 'log', 'pins', 'compactor', 'resets', 'isChanging', 'sizes']),
   leases: new Set(['memoryBytes']),
   v2: new Set(['memoryBytes', 'watchers', 'stats', 'listings']),

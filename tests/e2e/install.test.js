@@ -5,7 +5,6 @@ import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync
 import { join, relative } from 'node:path';
 import { after, before, test } from 'node:test';
 import { freePorts } from '../../dist/net/fixtures/free-ports.js';
-import { seededPart } from '../../tools/test/seeded-part.ts';
 import { freePort } from '../harness/member.js';
 import { pageOf } from '../harness/page.js';
 import { outputOf, run, TestProcess } from '../harness/processes.js';
@@ -15,7 +14,7 @@ import { pasted } from '../harness/shells.js';
 import { waitFor } from '../harness/wait.js';
 import { pathWith } from './packages/tools.js';
 
-// The gate uses bash and this machine's npm. The suite `packages` uses zsh and the newest npm.
+// The gate uses bash and this machine's npm. The suite `installs` uses zsh and the newest npm.
 const shell = process.env.TEST_ALL_INSTALLS ? 'zsh' : 'bash';
 if (process.env.TEST_ALL_INSTALLS) process.env.PATH = pathWith('npm12');
 
@@ -105,7 +104,7 @@ test('the package has no tests, simulator or sources', () => {
   );
 });
 
-// Each way builds the whole project, which takes too long for the gate. The suite `packages` sets this.
+// Each way builds the whole project, which takes too long for the gate. The suite `installs` sets this.
 if (process.env.TEST_ALL_INSTALLS) {
   const ways = {
     async 'npm pack'(t) {
@@ -117,7 +116,7 @@ if (process.env.TEST_ALL_INSTALLS) {
     },
     'a git URL': (t) => checkInstall(t, '--omit=dev', '--allow-git=all', `git+file://${repository}`),
   };
-  for (const [name, check] of seededPart(Object.entries(ways))) test(name, check);
+  for (const [name, check] of Object.entries(ways)) test(name, check);
 
   test('all ways give the same files', () => {
     ok(fileLists.size >= 2, 'fewer than two ways have installed a package');

@@ -20,7 +20,7 @@
 const rule = (subject, paths, suites) => ({ subject, paths: paths.split(/\s+/), suites: suites.match(/\S+/g) ?? [] });
 
 const deployed = 'archive release deploy* docker publish kubernetes helm* vm-*';
-const packed = 'packages publish examples platform';
+const packed = 'packages installs publish examples platform';
 const dashboards = 'dashboard* diagnosis kubernetes-objects';
 
 /** It adds to the other rules, and never makes up for a missing one. */
@@ -140,7 +140,7 @@ export const rules = [
     'src/cli/fixtures/ tests/chaos/failpoints/',
     'failpoints robustness* etcd-e2e etcd-common',
   ),
-  rule('the dashboard', 'ui/ tools/page.js', `${dashboards} packages archive release`),
+  rule('the dashboard', 'ui/ tools/page.js', `${dashboards} packages installs archive release`),
   rule(
     'the deployment files',
     'deploy/ tools/manifests.js tools/alerts.js tests/harness/kubernetes/etcd-chart/',
@@ -152,7 +152,7 @@ export const rules = [
     'tools/pack.js tools/pack/ tools/edits.js tools/prepare.js tools/start.js examples/',
     `${packed} deploy archive release`,
   ),
-  rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages long'),
+  rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages installs long'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
   rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long'),

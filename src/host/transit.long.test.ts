@@ -170,7 +170,7 @@ for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
     await until(() => transit.usedBytes === 0);
   });
 
-  test(`${protocol}: a stalled sender lets another one pass, and is refused if others still wait`, async (t) => {
+  test(`${protocol}: a stalled sender lets another one pass, and is refused once the lane is full`, async (t) => {
     const { etcd, transit, dial } = await start(t);
     const lane = transit.requests(mib);
     const body = putOf(textOf(1_000_000));
@@ -180,9 +180,11 @@ for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
     lane.bytesMax = lane.usedBytes;
     const { revision } = await etcd.put('other', textOf(1_000_000), { timeoutMs: 20_000 });
     equal(revision, 2);
-    const holder = { granted() {}, progress: () => undefined, giveWay() {} };
-    const claims = [0, 1].map(() => lane.reserve({}, lane.bytesMax, holder));
-    await until(() => lane.usedBytes === lane.bytesMax && claims[0]?.isGranted === true);
+    // Slow senders fill the six places beside the lane, of which the stalled one has the first, and then the lane.
+    let progress = 0;
+    const holder = { granted() {}, progress: () => progress++, giveWay() {} };
+    const claims = Array.from({ length: 7 }, () => lane.reserve({}, lane.bytesMax, holder));
+    await until(() => claims.every(({ isGranted }) => isGranted));
     for (const claim of claims) claim.release();
     await until(() => transit.usedBytes < 10_000);
     if (!protocol.startsWith('HTTP/1')) return until(() => stalled.isRefused?.() === true);

@@ -9,6 +9,7 @@ export type LaneKind = 'request' | 'response' | 'event';
 /** The contract's times. They are repeated here, so that a change of the budget's own table is noticed. */
 const stalledMs = { request: 2000, response: 5000, event: 2000 };
 const asideLanes = { request: 6, response: 2, event: 0 };
+const asideMs = { request: 500, response: 1000, event: 0 };
 const slowSenderMs = 10_000;
 /** Ticks are coarse, and a response may be built for a while before it waits for its client. */
 const slackMs = 1000;
@@ -28,6 +29,8 @@ export class LaneChecker {
   #givenWay = 0;
   #highestBytesMax = 0;
   #wantedSinceMs = Number.POSITIVE_INFINITY;
+  /** Since when others have waited behind a slow holder that needs the space of those that have stepped aside. */
+  #asideWantedSinceMs = Number.POSITIVE_INFINITY;
   /** Found inside the member, whose error boundary would catch an exception. */
   #violation: string | undefined;
 
@@ -120,12 +123,14 @@ export class LaneChecker {
     assert(this.#violation === undefined, () => `${this.#violation}`);
     this.#highestBytesMax = Math.max(this.#highestBytesMax, lane.bytesMax);
     this.#wantedSinceMs = lane.hasWaiting ? Math.min(this.#wantedSinceMs, nowMs) : Number.POSITIVE_INFINITY;
+    this.#asideWantedSinceMs = this.#isAsideWanted ? Math.min(this.#asideWantedSinceMs, nowMs) : Infinity;
     let grantedBytes = 0;
     for (const [claim, seen] of this.#claims) {
       if (claim.state === 'released') this.#claims.delete(claim);
       if (!claim.isGranted) continue;
       grantedBytes += claim.bytes;
-      const blockedMs = nowMs - Math.max(this.#stalledSinceMs(claim, seen), seen.grantedMs, this.#wantedSinceMs);
+      const wantedSinceMs = claim.isAside ? this.#asideWantedSinceMs : this.#wantedSinceMs;
+      const blockedMs = nowMs - Math.max(this.#stalledSinceMs(claim, seen), seen.grantedMs, wantedSinceMs);
       const isExcused = this.scene.disruptedUntilMs > seen.grantedMs;
       assert(
         blockedMs <= stalledMs[kind] + slackMs || isExcused,
@@ -134,6 +139,15 @@ export class LaneChecker {
     }
     assert(grantedBytes === lane.usedBytes, () => `bound: ${grantedBytes} bytes are granted, not ${lane.usedBytes}`);
     assert(grantedBytes > 0 || !lane.hasWaiting, () => `turns: a ${kind} waits for an empty lane`);
+  }
+
+  get #isAsideWanted(): boolean {
+    const { lane, kind } = this;
+    const slow = [...this.#claims.keys()].filter(
+      ({ isGranted, isAside, heldMs, lastProgress }) =>
+        isGranted && !isAside && lastProgress !== undefined && heldMs >= asideMs[kind],
+    );
+    return lane.hasWaiting && slow.length > 0 && slow.every(({ bytes }) => bytes <= asideLanes[kind] * lane.bytesMax);
   }
 
   #stalledSinceMs(claim: Claim, seen: Observed): number {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { concatBytes, noBytes } from '../../base/bytes.js';
 import { ChunkPool } from '../http2/output.js';
 import { TransitBudget } from '../transit/budget.js';
-import type { Lane } from '../transit/lane.js';
+import type { Claim, Lane } from '../transit/lane.js';
 import { CallHead, ClientConnection } from './client.js';
 import { createGrpcServer } from './server.js';
 import type { Method } from './service.js';
@@ -56,17 +56,25 @@ function waitFor(lane: Lane) {
   return claim;
 }
 
+/** Makes slow clients take whatever they can of the lane and of the space beside it, so that a stall has to end a call. */
+function crowd(lane: Lane) {
+  let progress = 0;
+  const holder = { granted() {}, progress: () => progress++, giveWay() {} };
+  const claims: Claim[] = Array.from({ length: 100 }, () => lane.reserve({}, largeBytes, holder));
+  /** What the calls of the real connection hold. */
+  return () => claims.reduce((bytes, claim) => bytes - (claim.isGranted ? claim.bytes : 0), lane.usedBytes);
+}
+
 test('a response may wait long behind the other responses of its connection', () => {
   const { transit, failures, call, pass } = setUp(largeBytes);
   for (let count = 0; count < 10; count++) call(1);
   pass(500, 20_000);
   const lane = transit.responses(largeBytes);
-  const other = waitFor(lane);
+  const heldBytes = crowd(lane);
   pass(30_000, 20_000);
-  deepEqual([failures, other.state, lane.usedBytes], [[], 'granted', 10 * largeBytes + other.bytes]);
-  waitFor(lane);
+  deepEqual([failures, lane.hasWaiting, heldBytes()], [[], true, 10 * largeBytes]);
   pass(5500, 0);
-  equal(lane.usedBytes, other.bytes);
+  equal(heldBytes(), 0);
 });
 
 test('a response may wait long in the buffers of its link', () => {
@@ -74,13 +82,11 @@ test('a response may wait long in the buffers of its link', () => {
   for (let count = 0; count < 10; count++) call(1);
   pass(500, 20_000);
   const lane = transit.responses(largeBytes);
-  waitFor(lane);
-  const other = waitFor(lane);
+  const heldBytes = crowd(lane);
   pass(60_000, 20_000);
-  deepEqual([failures, other.state], [[], 'waiting']);
-  ok(lane.usedBytes > lane.bytesMax);
+  deepEqual([failures, lane.hasWaiting, heldBytes() > 0], [[], true, true]);
   pass(5500, 0);
-  equal(lane.usedBytes, lane.bytesMax);
+  equal(heldBytes(), 0);
 });
 
 test('a request may wait long behind the other requests of its connection', () => {
@@ -88,12 +94,11 @@ test('a request may wait long behind the other requests of its connection', () =
   for (const bytes of [largeBytes, 60_000, 60_000, 60_000]) call(bytes);
   pass(1500, 20_000);
   const lane = transit.requests(largeBytes);
-  waitFor(lane);
-  const other = waitFor(lane);
+  const heldBytes = crowd(lane);
   pass(7000, 20_000);
-  deepEqual([failures, other.state, lane.usedBytes > lane.bytesMax], [[], 'waiting', true]);
+  deepEqual([failures, lane.hasWaiting, heldBytes() > 0], [[], true, true]);
   pass(2500, 0);
-  equal(lane.usedBytes, lane.bytesMax);
+  equal(heldBytes(), 0);
 });
 
 test('among many TLS connections, the first ones that upload get their full window', () => {

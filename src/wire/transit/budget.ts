@@ -43,14 +43,15 @@ const narrowMs = 10_000;
 /** A longer gap between ticks means that this process was busy, so it says nothing about its clients. */
 const tickMsMax = 250;
 
+const never = { ms: Infinity, lanes: 0 };
 const patience = {
   // A request that is still arriving has none of the copies that its lane is sized for.
-  requests: { stalledMs: 2000, slowMs: 10_000, slowFraction: 1 / 2, aside: { ms: 500, lanes: 6 } },
+  requests: { stalledMs: 2000, slowMs: 10_000, aside: { ms: 500, lanes: 6 } },
   // A reader shows its progress only once for each window, or each buffer of the kernel.
-  responses: { stalledMs: 5000, slowMs: Infinity, slowFraction: 1, aside: { ms: 1000, lanes: 2 } },
+  responses: { stalledMs: 5000, slowMs: Infinity, aside: { ms: 1000, lanes: 2 } },
   // Giving way costs a watcher nothing but another read of the store.
-  events: { stalledMs: 300, slowMs: 300, slowFraction: 0 },
-  slowEvents: { stalledMs: 300, slowMs: 2000, slowFraction: 0 },
+  events: { stalledMs: 300, slowMs: 300, aside: never, isCache: true },
+  slowEvents: { stalledMs: 300, slowMs: 2000, aside: never, isCache: true },
 } satisfies Record<string, Patience>;
 
 /** Counts each call that the budget delays or refuses. */

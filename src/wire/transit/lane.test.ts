@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { Lane } from './lane.js';
 
 /** A lane of 100 bytes. A claim's name begins with the letter of its client. */
-function setUp(slowFraction = 1 / 2, asideMs = Infinity) {
-  const lane = new Lane(100, { stalledMs: 2000, slowMs: 10_000, slowFraction, aside: { ms: asideMs, lanes: 2 } });
+function setUp(asideLanes = 0, isCache = false) {
+  const lane = new Lane(100, { stalledMs: 2000, slowMs: 10_000, aside: { ms: 1000, lanes: asideLanes }, isCache });
   const clients = new Map<string, object>();
   const log: string[] = [];
   let nowMs = 0;
@@ -106,19 +106,55 @@ test('a stalled holder gives way in time, but only if the lane is wanted', () =>
   deepEqual(pass(100), ['c gives way']);
 });
 
-test('slow holders keep their part of the lane, the oldest first', () => {
-  const { reserve, pass } = setUp();
-  for (const name of 'abcd') reserve(name, 25, 'advancing');
-  reserve('e', 25);
-  deepEqual(pass(9900), []);
-  deepEqual(pass(100), ['c gives way', 'd gives way', 'e granted']);
+test('slow holders that cannot step aside give way, but only until nobody waits', () => {
+  const { reserve, pass } = setUp(1 / 2);
+  for (const name of 'abcdef') reserve(name, 25, 'advancing');
+  reserve('g', 25);
+  deepEqual(pass(9900), ['e granted', 'f granted']);
+  deepEqual(pass(100), ['c gives way', 'g granted']);
+  reserve('h', 100);
+  deepEqual(pass(60_000), ['d gives way', 'e gives way', 'f gives way']);
 });
 
-test('with a part of 0, even the oldest slow holder gives way', () => {
-  const { reserve, pass } = setUp(0);
-  reserve('a', 100, 'advancing');
-  reserve('b', 1);
-  deepEqual(pass(10_000), ['a gives way', 'b granted']);
+test('in a cache, all slow holders give way together', () => {
+  const { reserve, pass } = setUp(0, true);
+  for (const name of 'ab') reserve(name, 50, 'advancing');
+  reserve('c', 1);
+  deepEqual(pass(10_000), ['a gives way', 'c granted', 'b gives way']);
+});
+
+for (const kind of ['advancing', 'stalled'] as const)
+  test(`${kind} holders step aside for a burst, however long they have taken`, () => {
+    const { reserve, tryReserve, pass } = setUp(2);
+    for (const name of 'abcd') reserve(name, 25, kind);
+    deepEqual(pass(60_000), []);
+    for (const name of 'xyz') reserve(name, 60);
+    equal(tryReserve('w', 60), undefined);
+    deepEqual(pass(60_000), ['x granted']);
+  });
+
+test('a stalled holder gives up its place aside for one that advances', () => {
+  const { reserve, pass } = setUp(2);
+  for (const name of 'ab') reserve(name, 100, 'stalled');
+  reserve('c', 100, 'advancing');
+  deepEqual(pass(60_000), ['b granted', 'c granted']);
+  reserve('d', 100);
+  deepEqual(pass(60_000), ['a gives way', 'd granted']);
+});
+
+test('a stalled holder keeps its place aside if the holder in the lane is too large for it', () => {
+  const { reserve, pass } = setUp(2);
+  reserve('a', 100, 'stalled');
+  reserve('b', 500, 'advancing');
+  reserve('c', 1);
+  deepEqual(pass(9000), ['b granted']);
+});
+
+test('stalled holders give way until a large claim of a new client fits', () => {
+  const { reserve, pass } = setUp();
+  for (const name of 'abcdefgh') reserve(name, 25, 'stalled');
+  reserve('z', 50);
+  deepEqual(pass(2100).slice(0, 3), ['a gives way', 'b gives way', 'z granted']);
 });
 
 test('a slow client does not give way to itself', () => {
@@ -135,7 +171,7 @@ test('a new client does not wait for each client that froze in the queue', () =>
 });
 
 test('slow holders step aside for others, until they take twice the lane', () => {
-  const { lane, reserve, pass } = setUp(1, 1000);
+  const { lane, reserve, pass } = setUp(2);
   const claims = [...'abcd'].map((name) => reserve(name, 100, 'advancing'));
   deepEqual(pass(900), []);
   deepEqual(pass(5000), ['b granted', 'c granted']);

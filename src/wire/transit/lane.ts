@@ -1,8 +1,10 @@
 /**
  * A part of the budget in which calls reserve memory before they use it.
  *
- * Clients that wait take turns, one claim each. While any claim waits, holders that their clients have left stalled
- * must give way. A claim that is larger than the lane is granted when the lane is empty.
+ * Clients that wait take turns, one claim each. A claim that is larger than the lane is granted when the lane is empty.
+ *
+ * While claims wait, holders that wait for their clients step aside, and no longer count against the lane. Only when
+ * there is no space left for that do holders give way, one by one, until nobody waits.
  *
  * Invariant: `usedBytes` is the sum of the granted claims.
  */
@@ -17,19 +19,19 @@ export interface Holder {
   giveWay(): void;
 }
 
-/** When holders must give way to claims that wait. */
+/** When holders must make way for claims that wait. */
 export interface Patience {
+  /** Holders step aside once they have waited `ms` for their clients, until they take `lanes` times the lane's size. */
+  readonly aside: { readonly ms: number; readonly lanes: number };
   /** For a holder whose client has made no progress. */
   readonly stalledMs: number;
-  /** For a holder whose client advances, but has not finished. */
+  /** For a holder whose client advances, but that could not step aside. */
   readonly slowMs: number;
-  /** The part of the lane that slow holders may keep, so that the oldest ones finish. */
-  readonly slowFraction: number;
-  /** Slow holders step aside after `ms`: they no longer count against the lane, until they take `lanes` times its size. */
-  readonly aside?: { readonly ms: number; readonly lanes: number };
+  /** Giving way harms no client, so all holders that are overdue do it together. */
+  readonly isCache?: boolean;
 }
 
-export const endlessPatience: Patience = { stalledMs: Infinity, slowMs: Infinity, slowFraction: 1 };
+const endlessPatience: Patience = { aside: { ms: Infinity, lanes: 0 }, stalledMs: Infinity, slowMs: Infinity };
 
 /** A client gets no more while it holds over this many times what is free. So a lone client leaves a quarter. */
 const heldPerFreeMax = 3;
@@ -73,8 +75,8 @@ export class Lane {
   readonly #waiting = new Map<object, Set<Claim>>();
   /** The clients that joined the queue lately, the newest last. Some may have left it since. */
   #newcomers: object[] = [];
-  #freedPlaces = 0;
-  /** A claim that could not wait has found no room since the last tick. */
+  #isNewestNext = true;
+  /** A claim that could not wait has found no room since the last tick. Its client is about to try again. */
   #hasTurnedDown = false;
 
   constructor(bytesMax: number, patience = endlessPatience) {
@@ -123,7 +125,7 @@ export class Lane {
 
   /** Like `tryReserve`, for memory whose loss would harm its client. It passes those that wait, and the lane's size. */
   overdraw(client: object, bytes: number, holder: Holder): Claim | undefined {
-    this.#hasTurnedDown ||= this.usedBytes + bytes > this.#bytesMax;
+    this.#hasTurnedDown ||= !this.#fits(bytes);
     if (this.#countedBytes > overdraftMax * this.#bytesMax) return undefined;
     const claim = new Claim(this, client, bytes, holder);
     this.#grant(claim);
@@ -169,7 +171,7 @@ export class Lane {
     return this.usedBytes - this.#asideBytes;
   }
 
-  #fits({ bytes }: Claim): boolean {
+  #fits(bytes: number): boolean {
     return this.#countedBytes === 0 || this.#countedBytes + bytes <= this.#bytesMax;
   }
 
@@ -179,7 +181,7 @@ export class Lane {
 
   /** A new claim may pass those that wait only if their clients have had their share. */
   #grantAtOnce(claim: Claim): boolean {
-    if (!this.#fits(claim) || this.#hasItsShare(claim.client)) return false;
+    if (!this.#fits(claim.bytes) || this.#hasItsShare(claim.client)) return false;
     for (const client of this.#waiting.keys()) if (!this.#hasItsShare(client)) return false;
     this.#grant(claim);
     return true;
@@ -201,7 +203,7 @@ export class Lane {
   #grantNextOf(client: object): boolean {
     const queue = this.#waiting.get(client);
     const [claim] = queue ?? [];
-    if (queue === undefined || claim === undefined || !this.#fits(claim)) return false;
+    if (queue === undefined || claim === undefined || !this.#fits(claim.bytes)) return false;
     this.#dequeue(claim);
     if (this.#waiting.delete(client)) this.#waiting.set(client, queue);
     this.#grant(claim);
@@ -209,63 +211,75 @@ export class Lane {
     return true;
   }
 
-  /** Makes holders give way. `elapsedMs` is the time since the last tick. */
+  /** Makes room for the claims that want it. `elapsedMs` is the time since the last tick. */
   tick(elapsedMs: number): void {
-    const isWanted = this.hasWaiting || this.#hasTurnedDown;
+    const hasTurnedDown = this.#hasTurnedDown;
     this.#hasTurnedDown = false;
     if (this.#granted.size === 0) return;
     for (const claim of this.#granted) measure(claim, elapsedMs);
-    if (!isWanted) return;
-    const leaving = [...this.#stalled(), ...this.#tooSlow()];
-    for (const claim of leaving) this.#remove(claim);
-    for (const { holder } of leaving) holder.giveWay();
-    this.#setSlowAside();
-    this.#grantNewcomers(leaving.length);
+    if (!this.hasWaiting && !hasTurnedDown) return;
+    const { aside, isCache } = this.#patience;
+    const isSlow = (claim: Claim) => !claim.isAside && claim.lastProgress !== undefined && claim.heldMs >= aside.ms;
+    const slow = new Set([...this.#granted].filter(isSlow));
+    this.#setAside(slow);
+    this.#grantWaiting();
+    const overdue = [...this.#granted].filter((claim) => this.#isOverdue(claim));
+    for (const claim of overdue.sort((a, b) => b.idleMs - a.idleMs)) {
+      const isWanted = this.hasWaiting || hasTurnedDown;
+      const isInTheWay = isWanted && this.#isOverdue(claim) && this.#freesRoom(claim, slow);
+      if (!claim.isGranted || !(isInTheWay || isCache)) continue;
+      this.#remove(claim);
+      slow.delete(claim);
+      claim.holder.giveWay();
+      this.#setAside(slow);
+      this.#grantFreedPlace();
+    }
     this.#grantWaiting();
   }
 
-  #setSlowAside(): void {
-    const { aside } = this.#patience;
-    if (aside === undefined) return;
-    for (const claim of this.#granted) {
-      const isSlow = claim.heldMs >= aside.ms && claim.lastProgress !== undefined;
-      if (claim.isAside || !isSlow || this.#asideBytes + claim.bytes > aside.lanes * this.#bytesMax) continue;
-      this.#count(claim, -claim.bytes);
-      claim.isAside = true;
-      this.#count(claim, claim.bytes);
+  get #asideBytesMax(): number {
+    return this.#patience.aside.lanes * this.#bytesMax;
+  }
+
+  /** Moves the oldest claims of `slow` aside. Those for which there is no space stay in the set. */
+  #setAside(slow: Set<Claim>): void {
+    for (const claim of slow) {
+      if (claim.isGranted) {
+        if (this.#asideBytes + claim.bytes > this.#asideBytesMax) return;
+        this.#count(claim, -claim.bytes);
+        claim.isAside = true;
+        this.#count(claim, claim.bytes);
+      }
+      slow.delete(claim);
     }
   }
 
-  #stalled(): Claim[] {
-    return [...this.#granted].filter(({ idleMs }) => idleMs >= this.#patience.stalledMs);
+  /** A holder that advances keeps its place aside, so the oldest ones finish. It never gives way to its own client. */
+  #isOverdue({ client, isAside, heldMs, idleMs, lastProgress }: Claim): boolean {
+    const { stalledMs, slowMs } = this.#patience;
+    const othersWait = this.#waiting.size > (this.#waiting.has(client) ? 1 : 0);
+    return idleMs >= stalledMs || (lastProgress !== undefined && heldMs >= slowMs && !isAside && othersWait);
   }
 
-  /** The slow holders beyond their part of the lane. A client's holders do not give way to its own claims. */
-  #tooSlow(): Claim[] {
-    const { stalledMs, slowMs, slowFraction } = this.#patience;
-    let slowBytes = 0;
-    return [...this.#granted].filter(({ client, bytes, heldMs, idleMs, lastProgress }) => {
-      if (lastProgress === undefined || heldMs < slowMs || idleMs >= stalledMs) return false;
-      const isOldest = slowBytes === 0;
-      slowBytes += bytes;
-      const mayStay = slowFraction > 0 && (isOldest || slowBytes <= slowFraction * this.#bytesMax);
-      return !mayStay && this.#waiting.size > (this.#waiting.has(client) ? 1 : 0);
-    });
+  /** A claim that has stepped aside is in nobody's way, unless the next slow one could take its space. */
+  #freesRoom({ isAside }: Claim, [next]: ReadonlySet<Claim>): boolean {
+    return !isAside || (next !== undefined && next.bytes <= this.#asideBytesMax);
   }
 
   /**
-   * Gives half of the freed places to the newest clients. If a thousand clients froze while they waited, each holds its
+   * Gives every second freed place to the newest client. If a thousand clients froze while they waited, each holds its
    * claim for `stalledMs` in turn, and a healthy client would wait minutes behind them.
    */
-  #grantNewcomers(freedPlaces: number): void {
-    const before = this.#freedPlaces;
-    this.#freedPlaces += freedPlaces;
-    for (let left = Math.ceil(this.#freedPlaces / 2) - Math.ceil(before / 2); left > 0 && this.#newcomers.length > 0;) {
-      const client = this.#newcomers.pop() as object;
-      if (!this.#waiting.has(client)) continue;
-      if (!this.#grantNextOf(client)) return;
-      left--;
+  #grantFreedPlace(): void {
+    const newcomers = this.#newcomers;
+    while (newcomers.length > 0 && !this.#waiting.has(newcomers.at(-1) as object)) newcomers.pop();
+    const newest = newcomers.at(-1);
+    if (this.#isNewestNext && newest !== undefined) {
+      if (!this.#grantNextOf(newest)) return;
+      newcomers.pop();
     }
+    this.#isNewestNext = !this.#isNewestNext;
+    this.#grantWaiting();
   }
 }
 

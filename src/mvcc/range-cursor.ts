@@ -15,10 +15,11 @@
 
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import { endOfKey } from '../base/keys/range-ends.js';
 import { Budget, cost, finish, valueCost, type Work } from '../base/tasks/work.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
-import { KeyValue } from '../wire/messages/key-value.js';
+import { KeyValue, keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize, writeRangeKvPrefix, writeRangeTrailer } from '../wire/messages/kv-responses.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
@@ -84,6 +85,7 @@ export class RangeCursor implements PinnedReader {
   #kvsBytes = 0;
   /** The count cache. Set only for a paginated read at an older revision. */
   #pageCounts: PageCounts | undefined;
+  /** The first key beyond the limit. Set only with `#pageCounts` or `kvsOnly`. */
   #nextPageKey: Bytes = noBytes;
 
   // Progress of `fill`.
@@ -278,6 +280,7 @@ export class RangeCursor implements PinnedReader {
     }
     if (this.#pageCounts !== undefined) this.#visitPageKey(this.#pageCounts, key);
     if (walkLimit > 0 && this.returnedCount === walkLimit) {
+      if (this.kvsOnly) this.#nextPageKey = key.slice();
       this.more = this.#isLimitReached = true;
       return !this.#countKnown;
     }
@@ -313,7 +316,21 @@ export class RangeCursor implements PinnedReader {
     this.isPlanned = true;
     this.#window.remaining = this.returnedCount;
     this.bodyBytes = this.#kvsBytes;
-    if (!this.kvsOnly) this.bodyBytes += (this.more ? 2 : 0) + (this.count === 0 ? 0 : 1 + varintSize(this.count));
+    if (!this.kvsOnly) this.addTrailer(this.count);
+  }
+
+  /** Ends a planned body with `more` and `count`. A part of a larger response gets them only if it is the last. */
+  addTrailer(count: number): void {
+    this.kvsOnly = false;
+    this.count = count;
+    this.bodyBytes = this.#kvsBytes + (this.more ? 2 : 0) + (count === 0 ? 0 : 1 + varintSize(count));
+  }
+
+  /** The key at which the next part begins, for a planned `kvsOnly` range with `more` that is not written yet. */
+  keyOfNextPart(): Bytes {
+    if (!this.#isSelected) return this.#nextPageKey;
+    // As in etcd, a sorted part is continued after the key that it returns last.
+    return endOfKey(keyOfKeyValue(this.#bytesAt(this.returnedCount - 1)) ?? noBytes);
   }
 
   #entryAt(position: number): number {

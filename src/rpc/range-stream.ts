@@ -1,25 +1,21 @@
 /**
  * `KV.RangeStream`: sends a range in chunks. Each chunk is one message, and all have the revision of the first one.
  *
+ * A chunk is never built. Its values stay in the store until the client can take them, as those of a `Range` do.
+ *
  * Source: etcd's `rangeStream`. The first chunk has 10 keys. The number doubles while chunks are small, and halves when
  * they are large. Only the last chunk has the header, `more` and `count`.
  */
 
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
-import { endOfKey } from '../base/keys/range-ends.js';
-import type { TaskQueue } from '../base/tasks/task-queue.js';
 import type { Work } from '../base/tasks/work.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
-import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
-import { writeRangeTrailer } from '../wire/messages/kv-responses.js';
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
-import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
 import { PendingRead } from './call-context.js';
 import {
@@ -29,21 +25,18 @@ import {
   untilReserved,
   untilWritable,
 } from './large-response.js';
-import { type Responder, reject } from './responder.js';
+import { type RangeDeps, sendParts, streamedBytes } from './range.js';
+import { reject } from './responder.js';
 import { validateRangeStream } from './validate.js';
 
 /** etcd sends all keys in one chunk if the limit is negative. Here, such a chunk has at most this many keys. */
 const unlimitedChunkKeys = 10_000;
 /** Maximum length of a chunk that has more than one key. */
 const chunkBytesMax = 8 << 20;
-/** Everything in a chunk that is not a key-value. */
-const chunkOverheadBytes = 128;
-const kvsTag = 0x12;
+/** The field `range_response` of a chunk. */
+const rangeResponseTag = 0x0a;
 
-export interface RangeStreamDeps {
-  readonly responder: Responder;
-  readonly store: Store;
-  readonly taskQueue: TaskQueue;
+export interface RangeStreamDeps extends Pick<RangeDeps, 'responder' | 'store' | 'taskQueue' | 'transit'> {
   readonly maxRequestBytes: number;
 }
 
@@ -114,41 +107,31 @@ class RangeStream {
       (caller) => responder.guard.checkRead(caller, key, rangeEnd) ?? responder.checkAuthRevision(caller),
     );
     if (permission === undefined) return undefined;
-    for (let last = false; !last;) {
+    const [call, cursor] = [this.#call, this.#cursor];
+    for (;;) {
       const error = permission.error ?? (yield* this.#read());
       if (error !== undefined) return error;
-      const cursor = this.#cursor;
-      // The chunk is in memory twice while it is framed.
       cursor.pin();
-      yield* untilReserved(this.#call, chunkOverheadBytes + 2 * cursor.bodyBytes);
-      if (cursor.isInvalid) return 'compacted';
-      const { more, count } = cursor;
       this.#sentKeys += cursor.returnedCount;
-      const chunk = new Writer(chunkOverheadBytes + cursor.bodyBytes);
-      last = !more || this.#sentKeys === this.#limit;
-      if (last) this.#writeHeader(chunk);
-      const from = chunk.at;
-      chunk.reserve(cursor.bodyBytes);
-      for (const end = from + cursor.bodyBytes; !cursor.done;) {
-        chunk.at = cursor.fill(chunk.bytes, chunk.at, end);
-        if (cursor.isInvalid) return 'compacted';
-        if (!cursor.done) yield;
-      }
-      const next = more ? endOfKey(lastKey(chunk.bytes, from, chunk.at)) : noBytes;
-      if (last) {
-        const left = yield* this.#countFrom(next);
+      this.#nextKey = cursor.more ? cursor.keyOfNextPart() : noBytes;
+      const keysBytes = key.length + this.#nextKey.length + 2 * rangeEnd.length;
+      yield* untilReserved(call, streamedBytes + cursor.windowBytes + 2 * keysBytes);
+      const isLast = !cursor.more || this.#sentKeys === this.#limit;
+      if (isLast) {
+        const left = cursor.more ? yield* this.#countRemaining() : 0;
         if (typeof left === 'string') return left;
-        writeRangeTrailer(chunk, more, this.#request.countOnly ? count : this.#sentKeys + left);
+        cursor.addTrailer(this.#request.countOnly ? cursor.count : this.#sentKeys + left);
       }
-      this.#sendChunk(chunk);
-      this.#nextKey = next;
-      this.#chunkKeys = this.#nextChunkKeys(chunk.at);
-      if (last) break;
-      yield* untilWritable(this.#call);
+      if (cursor.isInvalid) return 'compacted';
+      this.#beginChunk(isLast);
+      const failure = yield* sendParts(call, cursor);
+      if (failure !== undefined) return failure;
+      if (isLast) return void call.end();
+      this.#chunkKeys = this.#nextChunkKeys(cursor.bodyBytes);
       // Let other calls have a turn before the next chunk.
-      this.#call.memory.hold(0);
+      call.memory.hold(0);
+      yield* untilWritable(call);
     }
-    return void this.#call.end();
   }
 
   *#read(): Work<ErrorName | undefined> {
@@ -157,14 +140,13 @@ class RangeStream {
     this.#headerRevision ||= store.revision;
     const cursor = this.#cursor;
     cursor.kvsOnly = true;
+    cursor.isShortOfMemory = this.#deps.transit?.isTight === true;
     for (;;) {
       const error = cursor.open(this.#nextRequest(this.#chunkKeys, request.countOnly));
       if (error !== undefined) return error;
-      while (!cursor.plan(workSizes.readCost)) {
-        if (cursor.isInvalid) return 'compacted';
-        yield;
-      }
-      // Large values may follow small ones. etcd would build the large chunk in memory; here it is split.
+      while (!cursor.plan(workSizes.readCost) && !cursor.isInvalid) yield;
+      if (cursor.isInvalid) return 'compacted';
+      // Large values may follow small ones. etcd would send the large chunk, which its client must hold; here it is split.
       if (cursor.bodyBytes <= chunkBytesMax || this.#chunkKeys === 1) return undefined;
       this.#chunkKeys = Math.max(1, Math.floor((this.#chunkKeys * chunkBytesMax) / cursor.bodyBytes));
       cursor.close();
@@ -189,16 +171,17 @@ class RangeStream {
     return next;
   }
 
-  /** Counts the remaining keys. There are some only if the limit was reached. */
-  *#countFrom(key: Bytes): Work<number | ErrorName> {
-    if (key.length === 0) return 0;
-    this.#nextKey = key;
-    const cursor = this.#cursor;
-    const error = cursor.open(this.#nextRequest(0, true));
-    if (error !== undefined) return error;
-    while (!cursor.plan(workSizes.readCost) && !cursor.isInvalid) yield;
-    cursor.close();
-    return cursor.isInvalid ? 'compacted' : cursor.count;
+  /** Counts the keys beyond the limit. */
+  *#countRemaining(): Work<number | ErrorName> {
+    const cursor = new RangeCursor(this.#deps.store);
+    try {
+      const error = cursor.open(this.#nextRequest(0, true));
+      if (error !== undefined) return error;
+      while (!cursor.plan(workSizes.readCost) && !cursor.isInvalid) yield;
+      return cursor.isInvalid ? 'compacted' : cursor.count;
+    } finally {
+      cursor.close();
+    }
   }
 
   #nextChunkKeys(chunkBytes: number): number {
@@ -209,29 +192,17 @@ class RangeStream {
     return Math.min(keys, this.#limit - this.#sentKeys);
   }
 
-  #writeHeader(chunk: Writer): void {
+  /** Sends all of a chunk that precedes its key-values. */
+  #beginChunk(isLast: boolean): void {
     const { responder } = this.#deps;
-    responder.header.revision = this.#headerRevision;
-    responder.header.term = responder.member.term;
-    responder.header.write(chunk);
+    const { bodyBytes } = this.#cursor;
+    const header = responder.startResponse(this.#headerRevision);
+    if (isLast) responder.header.write(header);
+    const head = new Writer(16 + header.at);
+    head.byte(rangeResponseTag);
+    head.varint(header.at + bodyBytes);
+    head.raw(header.bytes, 0, header.at);
+    this.#call.beginMessage(head.at + bodyBytes);
+    this.#call.sendPart(head.copy());
   }
-
-  #sendChunk(chunk: Writer): void {
-    const message = new Writer(chunkOverheadBytes + chunk.at);
-    message.bytesField(0x0a, chunk.bytes, 0, chunk.at);
-    this.#call.send(message.bytes, 0, message.at, true);
-  }
-}
-
-const reader = new Reader();
-
-/** The key of the last `kvs` field in the body of a range response. */
-function lastKey(bytes: Bytes, start: number, end: number): Bytes {
-  reader.open(bytes, start, end);
-  let last = noBytes;
-  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === kvsTag) last = reader.view();
-    else reader.skip(tag);
-  }
-  return keyOfKeyValue(last) ?? noBytes;
 }

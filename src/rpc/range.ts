@@ -28,7 +28,7 @@ import { validateRange } from './validate.js';
 /** The number of 64 KiB parts sent per slice. Copying them from the value store takes about 0.5 ms. */
 const partsPerSlice = 2;
 /** The memory of a streamed range without its keys: its cursor and its task. */
-const streamedBytes = 3072;
+export const streamedBytes = 3072;
 /** Everything in a response that is not a key-value. */
 const headerBytesMax = 64;
 
@@ -204,7 +204,7 @@ function* sendLargeRange(call: Call, cursor: RangeCursor, responder: Responder, 
     if (length > responseBytesMax) return void rejectTooLarge(call, length);
     call.beginMessage(length);
     call.sendPart(writer.bytes.slice(0, writer.at));
-    return yield* sendParts(call, cursor);
+    return (yield* sendParts(call, cursor)) ?? void call.end();
   } finally {
     cursor.close();
   }
@@ -223,11 +223,12 @@ function* sendNextPart(call: Call, cursor: RangeCursor): Slices {
   if (!cursor.isInvalid && filled > 0) call.sendPart(filled === part.length ? part : part.subarray(0, filled));
 }
 
-function* sendParts(call: Call, cursor: RangeCursor): ResponseSlices {
+/** Sends the body of a planned cursor, as the rest of the message that the call has begun. */
+export function* sendParts(call: Call, cursor: RangeCursor): ResponseSlices {
   for (let count = 0; ; count++) {
     if (count % partsPerSlice === 0 || !call.writable) yield* untilWritable(call);
     yield* sendNextPart(call, cursor);
     if (cursor.isInvalid) return 'compacted';
-    if (cursor.done) return void call.end();
+    if (cursor.done) return undefined;
   }
 }

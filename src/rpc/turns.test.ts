@@ -210,6 +210,34 @@ test('a RangeStream that a compaction overtakes has the right count or fails, an
   equal([...outcomes].filter((outcome) => outcome !== `count ${keyCount}`).join(), errors.compacted.text);
 });
 
+test('a RangeStream reserves no memory for its values, and stops within a chunk while its client does not read', () => {
+  const { member, taskQueue, open } = start();
+  for (let i = 0; i < 30; i++) member.put(utf8(`m${i}`), new Uint8Array(100_000));
+  const request = { key: utf8('m'), rangeEnd: utf8('n'), serializable: true };
+  const call = open('RangeStream', toBinary(RangeRequestSchema, create(RangeRequestSchema, request)));
+  const [reservedBytes, partsBytes] = [[0], [0]];
+  call.memory = Object.create(call.memory, {
+    reserve: { value: (bytes: number) => reservedBytes.push(bytes) > 0 },
+    hold: { value: () => true },
+  });
+  const sendPart = call.sendPart.bind(call);
+  call.sendPart = (part) => {
+    partsBytes.push(part.length);
+    call.writable = false;
+    sendPart(part);
+  };
+  while (!call.ended) {
+    const partsBefore = partsBytes.length;
+    for (let turn = 0; turn < 5; turn++) runTasks(taskQueue, 0);
+    ok(partsBytes.length <= partsBefore + 1);
+    call.drain();
+  }
+  ok(Math.max(...reservedBytes) < 8192 && Math.max(...partsBytes) <= call.roomBytes, `${reservedBytes}`);
+  const chunks = call.sent.map((bytes) => fromBinary(RangeStreamResponseSchema, bytes).rangeResponse);
+  deepEqual([chunks.flatMap((chunk) => chunk?.kvs).length, chunks.at(-1)?.count], [30, 30n]);
+  equal(member.store.pins.size, 0);
+});
+
 test('concurrent transactions share the turn, and canceled ones cost nothing', () => {
   const { member, taskQueue, effort, open } = start();
   const message = txn({ success: many(8, () => range({})) });

@@ -1,6 +1,6 @@
 /** A client's reads, writes and renewals. It checks each response, and whether the contract allows each error. */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
-import { type Bytes, utf8 } from '../../base/bytes.js';
+import { type Bytes, text as textOf, utf8 } from '../../base/bytes.js';
 import * as rpc from '../../gen/etcdserverpb/rpc_pb.js';
 import { errors } from '../../wire/errors.js';
 import type { ClientCall } from '../../wire/grpc/client.js';
@@ -11,6 +11,11 @@ import type { SimConnection } from './connection.js';
 import type { Scene } from './scene.js';
 
 export const leaseId = 7n;
+/** The keys of further leases. Unlike a range, a list of them is built in full, and so it needs a lane. */
+export const listedLeases = [200, 500, 2000].map((keyBytes, at) => ({
+  id: leaseId + 1n + BigInt(at),
+  keys: Array.from({ length: 12 * (at + 1) }, (_, key) => `leased/${at}/${key}/`.padEnd(keyBytes, 'k')),
+}));
 /** A small call needs a few round trips and a write to the disk. */
 const smallCallMsMax = 500;
 const valueSizes = [10, 200, 300, 2000, 7000, 9000, 20_000, 40_000, 90_000];
@@ -147,6 +152,19 @@ export class KvUser {
       check: ([response]) => {
         const revision = revisionOf(response) - (response?.deleted === 0n ? 0 : 1);
         checkKvs('a deletion', response?.prevKvs ?? [], keysAt(this.scene.checker, key, end, revision));
+      },
+    });
+  }
+
+  listLease(): void {
+    const { id, keys } = this.scene.random.pick(listedLeases);
+    this.#start({
+      method: 'Lease/LeaseTimeToLive',
+      bytes: encode(rpc.LeaseTimeToLiveRequestSchema, { ID: id, keys: true }),
+      response: rpc.LeaseTimeToLiveResponseSchema,
+      check([response]) {
+        const found = response?.keys.map((key) => textOf(key)).sort();
+        assert(found?.join() === keys.toSorted().join(), () => `exact: lease ${id} lists the wrong keys`);
       },
     });
   }

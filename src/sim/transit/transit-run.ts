@@ -15,6 +15,7 @@
  *     refusal     an error says truly whether to retry
  *     leak        in the end the budget is empty, and no revision is pinned
  */
+import { utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { WatchOutbox } from '../../rpc/watch-outbox.js';
 import { ServerCall } from '../../wire/grpc/server-call.js';
@@ -28,7 +29,7 @@ import { ScriptedCluster } from '../runs/scripted-cluster.js';
 import { type Sizes, withSizes } from '../runs/sizes.js';
 import { BudgetChecker } from './budget-checker.js';
 import type { SimConnection } from './connection.js';
-import { leaseId } from './kv-user.js';
+import { leaseId, listedLeases } from './kv-user.js';
 import type { Scene } from './scene.js';
 import type { TransitTotals } from './totals.js';
 import { User } from './user.js';
@@ -113,8 +114,7 @@ class TransitRun {
   async play(): Promise<void> {
     const cluster = this.#cluster;
     const { random } = this.#scene;
-    cluster.clientOf(cluster.leader).leases.grant(leaseId, 3600);
-    await cluster.awaitResponses();
+    await this.#grantLeases();
     await cluster.run(500);
     this.#poll();
     this.#connect(true);
@@ -128,6 +128,15 @@ class TransitRun {
       await cluster.run(1000);
     }
     await this.#finish();
+  }
+
+  async #grantLeases(): Promise<void> {
+    const cluster = this.#cluster;
+    const { kv, leases } = cluster.clientOf(cluster.leader);
+    for (const id of [leaseId, ...listedLeases.map(({ id }) => id)]) leases.grant(id, 3600);
+    await cluster.awaitResponses();
+    for (const { id, keys } of listedLeases) for (const key of keys) kv.put({ key: utf8(key), lease: id });
+    await cluster.awaitResponses();
   }
 
   #connect(isModest: boolean): void {

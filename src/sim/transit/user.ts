@@ -54,7 +54,7 @@ export class User {
     if (this.#watches.length < 2 && random.oneIn(8)) this.#watches.push(new WatchUser(this.connection, this.#scene));
     if (this.#watches.length > 0 && random.oneIn(12)) random.pick(this.#watches).change();
     if (random.oneIn(3)) kv.small();
-    const kind = random.pick(['put', 'put', 'put', 'range', 'range', 'txn'] as const);
+    const kind = random.pick(['put', 'put', 'put', 'range', 'range', 'txn', 'listLease', 'listLease'] as const);
     for (let count = random.pick([0, 1, 1, 1, 8]); count > 0 && kv.calls.size < this.#callsMax; count--) kv[kind]();
     if (random.oneIn(60)) kv.delete();
     if (random.oneIn(20)) this.#scene.schedule.after(random.below(20), () => this.#drawCall()?.cancel());

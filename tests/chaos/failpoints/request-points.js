@@ -56,7 +56,7 @@ function holdResponses(call, ms) {
 
 const beforeChunk = new Failpoint('beforeRangeStreamChunk');
 around(RangeStreamMethod.prototype, 'message', (proceed, [call]) => {
-  surround(call, 'send', { before: beforeChunk });
+  surround(call, 'beginMessage', { before: beforeChunk });
   proceed();
 });
 

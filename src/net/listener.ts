@@ -298,7 +298,7 @@ export class Listener {
       this.#sockets.delete(http2Socket),
     );
     const link = new SocketLink(socket);
-    link.receiveQueue.input = 'reserved';
+    link.receiveQueue.input = 'flowControlled';
     const machine = grpc.connect({
       facts: connectionInfoOf(socket),
       link,

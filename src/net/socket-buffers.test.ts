@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { addressOfUrl } from './address.js';
 import { bind } from './bind.js';
+import { ReceiveQueue } from './receive-queue.js';
 import { SocketBuffers } from './socket-buffers.js';
 import { type SocketOptions, socketOptions } from './socket-options.js';
 
@@ -74,6 +75,30 @@ test('the share of each socket follows their number and the memory limit', () =>
   for (const socket of more) socket.destroy();
   pass(200);
   deepEqual(limitsOf(first), [0]);
+});
+
+test('in a crowd, the receive queue of a client that connects and uploads never shrinks', () => {
+  const { add, pass } = setUp();
+  add(3000);
+  const queue = ReceiveQueue.of(add(1)[0] as FakeSocket);
+  const sizes = new Set([queue.bytesMax]);
+  for (let round = 0; round < 10; round++)
+    for (const input of ['held', 'reserved', 'open'] as const) {
+      queue.input = input;
+      add(50);
+      pass(200);
+      sizes.add(queue.bytesMax);
+    }
+  deepEqual([...sizes], [128 * kib]);
+});
+
+test('the receive queues of a crowd stay within a quarter of the limit, whatever they have carried', () => {
+  for (const count of [513, 1024, 2048, 5000]) {
+    const queues = setUp().add(count).map(ReceiveQueue.of);
+    for (const queue of queues) for (const input of ['reserved', 'open'] as const) queue.input = input;
+    const totalBytes = queues.reduce((sum, { bytesMax }) => sum + bytesMax, 0);
+    ok(totalBytes <= 64 * mib, `${count} queues may take ${totalBytes} bytes`);
+  }
 });
 
 test('stalled connections stay while their queues fit', () => {

@@ -3,7 +3,8 @@
  *
  * 1. The sockets share 1/32 of the limit for unsent bytes. Bytes in flight are not limited, because a distant client
  *    needs many. While each share exceeds what the kernel would take anyway, nothing is set or measured.
- * 2. They share a quarter of the limit for input that nothing else bounds: see `ReceiveQueue`.
+ * 2. They share a quarter of the limit for input that nothing else bounds: see `ReceiveQueue`. A quarter of that
+ *    is for the sockets that have connected or uploaded last, which are the most likely to send a large request.
  * 3. That alone is no bound, because the kernel takes up to 64 KiB more in each direction. So the queues are
  *    measured. Above a quarter of the limit, the connections that have moved no byte for longest are reset.
  */
@@ -14,6 +15,8 @@ import { alignedDelayMs } from './wake-ups.js';
 const unsentShare = 1 / 32;
 const unsentBytesMin = 4096;
 const receivedShare = 1 / 4;
+/** The part of `receivedShare` that is for the recently used sockets. */
+const recentFraction = 1 / 4;
 const receivedBytesMin = 8192;
 /** Linux's default maximum for a send buffer. */
 const kernelBytesMax = 4 << 20;
@@ -53,6 +56,8 @@ interface Usage {
 export class SocketBuffers {
   readonly #deps: SocketBuffersDeps;
   readonly #sockets = new Set<Usage>();
+  /** The queues that keep their first size, the most recently used last. */
+  readonly #recent = new Set<ReceiveQueue>();
   /** The limit that the last check gave to all sockets. */
   #unsentBytesMax = 0;
   #receivedBytesMax = Number.POSITIVE_INFINITY;
@@ -66,9 +71,15 @@ export class SocketBuffers {
   add(socket: BufferedSocket): void {
     const usage = { socket, unsentBytesMax: 0, queuedBytes: 0, movedBytes: -1, movedMs: 0 };
     this.#sockets.add(usage);
-    socket.once('close', () => this.#sockets.delete(usage));
+    const queue = ReceiveQueue.of(socket);
+    queue.onUpload = () => this.#markRecent(queue);
+    socket.once('close', () => {
+      this.#sockets.delete(usage);
+      this.#recent.delete(queue);
+      queue.onUpload = undefined;
+    });
     this.#limitUnsent(usage, this.#shareBytes());
-    ReceiveQueue.of(socket).shareBytes = this.#receivedBytesMax;
+    this.#markRecent(queue);
     // A crowd arrives faster than the checks come.
     this.#limitReceived(Math.min(this.#receivedBytesMax, this.#receivedShareBytes()));
     this.#scheduleCheck();
@@ -104,13 +115,29 @@ export class SocketBuffers {
   #receivedShareBytes(): number {
     const bytes = (receivedShare * this.#deps.limitBytes()) / this.#sockets.size;
     if (bytes >= initialQueueBytes) return Number.POSITIVE_INFINITY;
-    return Math.max(receivedBytesMin, 2 ** Math.floor(Math.log2(bytes)));
+    return Math.max(receivedBytesMin, 2 ** Math.floor(Math.log2((1 - recentFraction) * bytes)));
   }
 
   #limitReceived(bytes: number): void {
     if (bytes === this.#receivedBytesMax) return;
     this.#receivedBytesMax = bytes;
-    for (const { socket } of this.#sockets) ReceiveQueue.of(socket).shareBytes = bytes;
+    for (const { socket } of this.#sockets) this.#share(ReceiveQueue.of(socket));
+  }
+
+  #markRecent(queue: ReceiveQueue): void {
+    this.#recent.delete(queue);
+    this.#recent.add(queue);
+    this.#share(queue);
+    const countMax = (recentFraction * receivedShare * this.#deps.limitBytes()) / initialQueueBytes;
+    for (const oldest of this.#recent) {
+      if (this.#recent.size <= countMax) return;
+      this.#recent.delete(oldest);
+      this.#share(oldest);
+    }
+  }
+
+  #share(queue: ReceiveQueue): void {
+    queue.shareBytes = Math.max(this.#receivedBytesMax, this.#recent.has(queue) ? initialQueueBytes : 0);
   }
 
   #limitUnsent(usage: Usage, bytes: number): void {

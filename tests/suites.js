@@ -436,7 +436,13 @@ export const suites = [
   },
   {
     name: 'memory',
-    commands: [oneByOne('tests/e2e/limits/memory.test.js', 'tests/e2e/limits/connections.test.js')],
+    commands: [
+      oneByOne(
+        'tests/e2e/limits/memory.test.js',
+        'tests/e2e/limits/connections.test.js',
+        'tests/e2e/limits/secure-uploads.test.ts',
+      ),
+    ],
     needs: ['go'],
     alone: 'time',
     proves: 'under a real limit of 256 MiB, members convert, start again, and serve or refuse each request',

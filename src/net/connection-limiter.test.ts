@@ -3,6 +3,7 @@
 // once a minute.
 import { deepEqual, equal, match, rejects, throws } from 'node:assert/strict';
 import { once } from 'node:events';
+import { Agent, request } from 'node:https';
 import { connect } from 'node:net';
 import { test } from 'node:test';
 import { type Fields, silentLogger } from '../base/logger.js';
@@ -11,7 +12,9 @@ import { Dialer } from '../client/connection.js';
 import { bodiless } from '../http/exchange.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
 import { ConnectionLimiter, createLimiters } from './connection-limiter.js';
+import { listenerWith, ofServer, open, serve, trusting } from './fixtures/tls-files.js';
 import { Http1Server, http1Limits } from './http1/server.js';
+import { TlsReadBuffers } from './http1/tls-read-buffers.js';
 import { Listener } from './listener.js';
 
 class FakeSocket {
@@ -148,4 +151,36 @@ test('memory limits connections too, other hosts still get in, and the greediest
   deepEqual([clients.count, places([other, ...probe])], [14, 'oo']);
   const spacious = createLimiters({ ...shares, limit: 158, memoryBytes: () => 2 ** 30 });
   equal(places(came(spacious.clients, Array(40).fill(1))).lastIndexOf('o') + 1, 7 + 16);
+});
+
+test('an HTTPS connection is charged for its first large request, or else closes after the response', async (t) => {
+  const deps = { limit: 0, files: () => 0, counters: new ClientCounters(), log: silentLogger, nowMs: () => 0 };
+  const { clients, clientBytes } = createLimiters({ ...deps, isSecure: true, memoryBytes: () => 4 << 20 });
+  const listener = listenerWith({ connections: clients });
+  const url = await open(listener, 'https', ofServer);
+  listener.serve({ http1: new Http1Server(serve, http1Limits(1 << 20)) });
+  const [first, second] = [0, 1].map(() => new Agent({ ...trusting, keepAlive: true }));
+  t.after(() => [first?.destroy(), second?.destroy()]);
+  const post = async (agent: Agent | undefined, bytes: number) => {
+    const [response] = await once(request(url, { method: 'POST', agent }).end(Buffer.alloc(bytes)), 'response');
+    await response.toArray();
+    return `${response.statusCode} ${response.headers.connection ?? 'open'}`;
+  };
+  for (let count = 0; count < 10; count++) equal(await post(first, 4000), '200 open');
+  equal(clientBytes(), 144 << 10);
+  equal(await post(first, 100_000), '200 open');
+  equal(clientBytes(), 336 << 10);
+  deepEqual([await post(second, 100_000), await post(first, 100_000)], ['200 close', '200 open']);
+  equal(deps.counters.connectionsRejected, 0);
+});
+
+test('large TLS buffers that found no spare memory are charged once their response lasts', () => {
+  let charges = 0;
+  const buffers = new TlsReadBuffers({ tryAdmit: () => false, admit: () => charges++ });
+  buffers.received(100_000, 0);
+  buffers.tick(30_000, true);
+  buffers.tick(39_000, false);
+  deepEqual([charges, buffers.isUncharged], [0, true]);
+  for (const nowMs of [40_000, 60_000]) buffers.tick(nowMs, false);
+  deepEqual([charges, buffers.isUncharged], [1, false]);
 });

@@ -28,6 +28,7 @@ import { type ExchangeConnection, Http1Exchange } from './exchange.js';
 import { Http1Output } from './output.js';
 import type { ResponseHeadCache } from './response-head.js';
 import type { Http1Deps } from './server.js';
+import type { TlsReadBuffers } from './tls-read-buffers.js';
 
 const headBytesMax = 64 * 1024;
 /** Request heads up to this size are cached, because most clients repeat them. */
@@ -54,7 +55,6 @@ const emptyBuffer: Buffer = Buffer.alloc(0);
 type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 
 export class Http1Connection implements Flushable, ExchangeConnection, Http1Client {
-  isClosing = false;
   readonly responseHeads: ResponseHeadCache;
   readonly account: Account | undefined;
   readonly link: SocketLink;
@@ -62,6 +62,8 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   agent = '';
   readonly #deps: Http1Deps;
   readonly #output: Http1Output;
+  readonly #tlsBuffers: TlsReadBuffers | undefined;
+  #isRetired = false;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
   #sinceMs: number;
@@ -85,7 +87,9 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     deps: Http1Deps,
     readonly socket: Duplex,
     readonly info: ConnectionInfo,
+    tlsBuffers?: TlsReadBuffers,
   ) {
+    this.#tlsBuffers = tlsBuffers;
     this.#deps = deps;
     this.responseHeads = deps.responseHeads;
     this.#sinceMs = deps.nowMs;
@@ -111,6 +115,10 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     });
   }
 
+  get isClosing(): boolean {
+    return this.#isRetired || this.#tlsBuffers?.isUncharged === true;
+  }
+
   updateAccount(): void {
     const exchange = this.#exchange;
     const pausedBytes = exchange?.isHeld === true ? pausedSocketBytes : 0;
@@ -124,7 +132,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
 
   /** Ends the connection as soon as no request is being served. */
   closeWhenIdle(): void {
-    this.isClosing = true;
+    this.#isRetired = true;
     if (this.#exchange === undefined) return this.#finish();
     // Restart the timer, so that the client gets a grace period to finish sending the body.
     if (this.#phase === 'body') this.#setPhase('body');
@@ -135,8 +143,9 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     // The linger timeout starts only once the last response has been flushed.
     if (this.#phase === 'end' && this.#output.queuedBytes > 0) this.#sinceMs = nowMs;
     const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#deps.limits;
-    const bodyTimeoutMs = this.isClosing ? closeGraceMs : requestTimeoutMs;
+    const bodyTimeoutMs = this.#isRetired ? closeGraceMs : requestTimeoutMs;
     const awaitsBody = this.#phase === 'body' && this.#exchange?.isReceived === false;
+    this.#tlsBuffers?.tick(nowMs, awaitsBody);
     const waitedMs = nowMs - this.#sinceMs;
     if (this.#phase === 'request' && waitedMs >= idleMs) this.#finish();
     else if (this.#phase === 'head' && waitedMs >= headersTimeoutMs) this.#reject('408 Request Timeout');
@@ -163,6 +172,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   }
 
   #onData(chunk: Buffer): void {
+    this.#tlsBuffers?.received(chunk.length, this.#deps.nowMs);
     // After the last response, the rest of the input is discarded.
     if (this.#phase === 'end') return;
     this.#lastReceivedMs = performance.now();
@@ -290,6 +300,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     const exchange = this.#exchange;
     // Stay open if buffered requests are waiting for the output to drain or for the turn to end.
     if (exchange === undefined) return this.hasCapacity && !this.#hasDeferredRequest ? this.#finish() : undefined;
+    if (exchange.ended) return this.#finish();
     exchange.inputEnded();
     this.#deps.turn.begin();
   }
@@ -323,7 +334,9 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     exchange.requestBytes = 0;
     exchange.usedMemory?.requestDone();
     this.#unreadMemory = exchange.usedMemory;
-    if (exchange.isLast || this.isClosing) return this.#finish();
+    // Many clients read nothing before they have sent their request, so closing now could hide that they may retry.
+    const isDiscarding = exchange.discardsBody && !exchange.isReceived && !this.#isRetired;
+    if (!isDiscarding && (exchange.isLast || this.isClosing)) return this.#finish();
     if (!exchange.isReceived) return this.#updatePause();
     if (exchange.usedMemory !== undefined) this.link.receiveQueue.input = 'open';
     this.#exchange = undefined;
@@ -411,6 +424,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     const output = this.#output;
     this.#isDirty = false;
     output.flush();
+    this.#tlsBuffers?.flushed();
     if (this.socket.destroyed) return;
     if (output.queuedBytes === 0) {
       this.#unreadMemory?.close();

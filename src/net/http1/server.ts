@@ -16,6 +16,7 @@ import { Ticker } from '../wake-ups.js';
 import { Http1Connection } from './connection.js';
 import type { Http1Exchange } from './exchange.js';
 import { ResponseHeadCache } from './response-head.js';
+import type { TlsReadBuffers } from './tls-read-buffers.js';
 
 export type Http1Limits = {
   /** Handlers that need the entire body reject a larger one with 413. */
@@ -80,10 +81,10 @@ export class Http1Server implements Http1Deps {
     readonly clients: Set<Http1Client> | undefined = undefined,
   ) {}
 
-  connect(socket: Duplex): void {
+  connect(socket: Duplex, tlsBuffers?: TlsReadBuffers): void {
     this.#timer ??= new Ticker(Math.min(tickMs, this.limits.requestTimeoutMs), () => this.#tick()).unref();
     if (this.#connections.size === 0) this.#tick();
-    const connection = new Http1Connection(this, socket, connectionInfoOf(socket));
+    const connection = new Http1Connection(this, socket, connectionInfoOf(socket), tlsBuffers);
     this.#connections.add(connection);
     this.clients?.add(connection);
     if (this.#isClosing) connection.closeWhenIdle();

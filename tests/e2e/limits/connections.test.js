@@ -214,7 +214,7 @@ const proxies = {
   'v2 proxy': {
     scheme: 'https',
     open: protocols.JSON,
-    admitted: 278,
+    admitted: 647,
     args: (address, member, tls) => [
       '--proxy=on',
       `--listen-client-urls=https://${address}`,

@@ -97,6 +97,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (this.info.secure && chunk.length >= transitSizes.smallBytes) this.account.becomeUploader();
     this.#adjustWindows();
     this.http2.receive(chunk, nowMs);
+    // On a slow link, a large frame takes longer to arrive than a sender may stall.
+    if (this.http2.incompleteBytes > transitSizes.smallBytes) this.account.uploadedBytes += chunk.length;
     if (this.account.isUploader) this.#adjustWindows();
     this.admission.updateAccount();
     // A header block cannot be skipped or delayed, because it changes the table of all later ones.

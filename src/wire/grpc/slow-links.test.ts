@@ -101,6 +101,17 @@ test('a request may wait long behind the other requests of its connection', () =
   equal(heldBytes(), 0);
 });
 
+test('a request advances while one of its frames takes seconds to arrive', () => {
+  const { transit, failures, call, pass } = setUp(1);
+  call(largeBytes);
+  pass(1500, 20_000);
+  const heldBytes = crowd(transit.requests(largeBytes));
+  pass(30_000, 3000);
+  deepEqual([failures, heldBytes() > 0], [[], true]);
+  pass(2500, 0);
+  equal(heldBytes(), 0);
+});
+
 test('among many TLS connections, the first ones that upload get their full window', () => {
   const transit = new TransitBudget(() => 256 << 20);
   const method: Method = { kind: 'unary', message: (call) => call.reply(noBytes) };

@@ -82,6 +82,7 @@ export class HistoryScan {
     (retained?.view ?? values).scan(main, sub, this.cursor, this.#visit);
     this.events.suspend();
     this.isReadyToSend = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
+    if (this.isReadyToSend) this.events.dropUnwanted();
   }
 
   /** True in the middle of a revision. */

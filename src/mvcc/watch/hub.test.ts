@@ -7,10 +7,12 @@ import { type Bytes, compareBytes, equalBytes, noBytes, utf8 } from '../../base/
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { endOfKey } from '../../base/keys/range-ends.js';
 import type { Random } from '../../base/random.js';
+import { finish } from '../../base/tasks/work.js';
 import { PlainHistory } from '../../server/fixtures/plain-history.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { Reader } from '../../wire/proto/reader.js';
-import type { EventBatch } from './event-batch.js';
+import { type EventBatch, headroomBytes } from './event-batch.js';
+import { EventSpan } from './event-span.js';
 import { WatchHub } from './hub.js';
 import { variantBit, type Watcher, type WatchSink } from './watcher.js';
 
@@ -231,6 +233,27 @@ class World {
     }
   }
 }
+
+test('a watcher that joins a round within a revision gets bytes that can be read again', () => {
+  const history = new PlainHistory();
+  const hub = new WatchHub(history, { valuesMax: 1, slicesMax: 2 });
+  history.listener = hub;
+  for (let count = 0; count < 3; count++) history.write(keys.map((key) => [key, new Uint8Array(20_000)]));
+  const spans: [EventSpan, Bytes][] = [];
+  const stream = hub.open({
+    writable: true,
+    compacted() {},
+    events: (watcher, batch) =>
+      void spans.push([new EventSpan(history, watcher, batch), batch.bytes.slice(headroomBytes, batch.end)]),
+  });
+  const spec = { end: undefined, variant: 0, progressNotify: false, fragment: false };
+  hub.watch(stream, { ...spec, id: 0, key: utf8('c'), startRevision: 2 });
+  for (let count = 0; count < 2; count++) hub.rounds.step();
+  hub.watch(stream, { ...spec, id: 1, key: utf8('a'), startRevision: 3 });
+  while (hub.rounds.step());
+  ok(spans.length >= 2);
+  for (const [span, bytes] of spans) ok(equalBytes(finish(span.read())?.subarray(headroomBytes) ?? noBytes, bytes));
+});
 
 test('watchers are sent the whole history, filtered', () => {
   forSeeds(400, (random) => {

@@ -1,6 +1,6 @@
 /** Checks a member's budget for bytes in transit against the bytes that it really holds. */
 import type { Bytes } from '../../base/bytes.js';
-import type { TransitBudget } from '../../wire/transit/budget.js';
+import type { TransitBudget, TransitDecisions } from '../../wire/transit/budget.js';
 import { assert } from '../checkers/checker.js';
 import type { SimConnection } from './connection.js';
 import { LaneChecker, type LaneKind } from './lane-checker.js';
@@ -13,6 +13,8 @@ export class BudgetChecker {
   readonly #lanes: LaneChecker[];
   readonly #events: LaneChecker[];
   #wasNarrow = false;
+  /** Found inside the member, whose error boundary would catch an exception. */
+  #violation: string | undefined;
   /** A lower limit takes back nothing that has been granted, so the bound follows the highest limit so far. */
   #poolBytesMax = 0;
 
@@ -30,12 +32,28 @@ export class BudgetChecker {
       ...sizes.map((bytes) => observe('response', budget.responses(bytes))),
       ...this.#events,
     ];
+    const { decisions } = budget;
+    const record: TransitDecisions['record'] = (reason) => {
+      if (reason === 'transitFull') this.#checkRefusal();
+      decisions?.record(reason);
+    };
+    Object.assign(budget, { decisions: { record } });
+  }
+
+  /** A lane's checker judges what that lane refuses. Any other refusal is for the pool. */
+  #checkRefusal(): void {
+    const { poolBytes, poolBytesMax } = this.budget;
+    const lane = this.#lanes.find(({ kind, hasRefused }) => hasRefused && kind !== 'event');
+    if (lane !== undefined) lane.hasRefused = false;
+    else if (2 * poolBytes < poolBytesMax)
+      this.#violation ??= `needless: a call was refused with ${poolBytes} bytes in a pool of ${poolBytesMax}`;
   }
 
   /** Must be called several times a second, when every connection has been flushed. */
   check(): void {
     const { budget } = this;
     const { totals } = this.scene;
+    assert(this.#violation === undefined, () => `${this.#violation}`);
     for (const lane of this.#lanes) lane.check();
     if (budget.isTight) totals.tightPolls++;
     if (budget.isNarrow && !this.#wasNarrow) totals.narrowings++;

@@ -9,6 +9,8 @@ import type { Schedule } from '../schedule.js';
 
 /** What the kernel accepts from the member before the client has read it. */
 const kernelBytes = 8192;
+/** A ping and a renewal together are smaller than this, in either direction. */
+const heartbeatBytesMax = 200;
 const pool = new ChunkPool();
 
 export interface LinkOptions {
@@ -23,6 +25,8 @@ class Pipe {
   queuedBytes = 0;
   acknowledgedBytes = 0;
   isFrozen = false;
+  /** When the pipe last delivered more than pings and renewals. */
+  movedMs = 0;
   #chunks: Bytes[] = [];
   #isScheduled = false;
 
@@ -44,6 +48,7 @@ class Pipe {
   }
 
   #step(bytesMax: number): void {
+    if (!this.isFrozen && this.queuedBytes > heartbeatBytesMax) this.movedMs = this.schedule.nowMs;
     for (let left = Math.min(bytesMax, this.queuedBytes); left > 0 && !this.isFrozen;) {
       const chunk = this.#chunks.shift() as Bytes;
       const part = chunk.subarray(0, left);
@@ -63,6 +68,8 @@ export class SimConnection {
   readonly server: ServerConnection;
   /** Undefined while the client's process runs. */
   frozenSinceMs: number | undefined;
+  /** Set while the client neglects its calls, but still pings and renews its lease. */
+  idleSinceMs: number | undefined;
   /** Whether the client has ever frozen, or stopped reading a stream. */
   hasStalled = false;
   isClosed = false;
@@ -95,6 +102,12 @@ export class SimConnection {
 
   get isFast(): boolean {
     return Math.min(this.options.upBytesPerSecond, this.options.downBytesPerSecond) === Number.POSITIVE_INFINITY;
+  }
+
+  /** Since when no call can have advanced, whatever the member believes. Undefined while the client is at work. */
+  get stalledSinceMs(): number | undefined {
+    if (this.frozenSinceMs !== undefined || this.idleSinceMs === undefined) return this.frozenSinceMs;
+    return Math.max(this.idleSinceMs, this.#up.movedMs, this.#down.movedMs);
   }
 
   get #socketBytes(): number {

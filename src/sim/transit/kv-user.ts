@@ -173,14 +173,17 @@ export class KvUser {
     const kind = this.scene.random.below(3);
     if (kind === 0) this.put('small', 20);
     else if (kind === 1) this.range({ key: 'small', end: undefined });
-    else
-      this.#start({
-        method: 'Lease/LeaseKeepAlive',
-        bytes: encode(rpc.LeaseKeepAliveRequestSchema, { ID: leaseId }),
-        response: rpc.LeaseKeepAliveResponseSchema,
-        isSmall: true,
-        check: ([response]) => assert(Number(response?.TTL) > 0, () => 'exact: the lease was not renewed'),
-      });
+    else this.renew();
+  }
+
+  renew(): void {
+    this.#start({
+      method: 'Lease/LeaseKeepAlive',
+      bytes: encode(rpc.LeaseKeepAliveRequestSchema, { ID: leaseId }),
+      response: rpc.LeaseKeepAliveResponseSchema,
+      isSmall: true,
+      check: ([response]) => assert(Number(response?.TTL) > 0, () => 'exact: the lease was not renewed'),
+    });
   }
 
   #start<Schema extends DescMessage>(request: Request<Schema>): void {

@@ -18,11 +18,18 @@ interface Observed {
   grantedMs: number;
   progress: number | undefined;
   progressMs: number;
+  wasAside?: boolean;
 }
+
+const bytesOf = (claims: readonly Claim[]): number => claims.reduce((sum, { bytes }) => sum + bytes, 0);
 
 export class LaneChecker {
   /** Whoever has asked for the lane, even in vain. The owner of the set removes them. */
   readonly holders = new Set<Holder>();
+  /** The lane has turned down a claim or ended one, which justifies one refusal. The owner resets this. */
+  hasRefused = false;
+  /** The same for a claim that could not wait, until the end of the next tick. */
+  #hasTurnedDown = false;
   readonly #claims = new Map<Claim, Observed>();
   /** For each client that waits and holds nothing, how often each other client has been served meanwhile. */
   readonly #passed = new Map<object, { readonly counts: Map<object, number>; readonly givenWay: number }>();
@@ -41,10 +48,48 @@ export class LaneChecker {
     readonly connectionOf: (client: object) => SimConnection | undefined,
   ) {
     const [reserve, tryReserve] = [lane.reserve.bind(lane), lane.tryReserve.bind(lane)];
-    const overdraw = lane.overdraw.bind(lane);
+    const [overdraw, tick] = [lane.overdraw.bind(lane), lane.tick.bind(lane)];
     lane.reserve = (client, bytes, holder) => this.#observe(holder, (own) => reserve(client, bytes, own)) as Claim;
-    lane.tryReserve = (client, bytes, holder) => this.#observe(holder, (own) => tryReserve(client, bytes, own));
-    lane.overdraw = (client, bytes, holder) => this.#observe(holder, (own) => overdraw(client, bytes, own), true);
+    lane.tryReserve = (client, bytes, holder) => {
+      const hasRoom = this.#hasRoom(client, bytes) && !lane.hasWaiting;
+      return this.#observe(holder, (own) => tryReserve(client, bytes, own)) ?? this.#onTurnedDown(bytes, hasRoom);
+    };
+    lane.overdraw = (client, bytes, holder) => {
+      const hasRoom = this.#hasRoom(client, bytes);
+      this.#hasTurnedDown ||= !hasRoom;
+      return this.#observe(holder, (own) => overdraw(client, bytes, own), true) ?? this.#onTurnedDown(bytes, hasRoom);
+    };
+    lane.tick = (elapsedMs) => {
+      tick(elapsedMs);
+      this.#hasTurnedDown = false;
+    };
+  }
+
+  /** Whether a claim fits, and its client has left a quarter to others. `leaving` counts as if it were still granted. */
+  #hasRoom(client: object, bytes: number, leaving?: Claim): boolean {
+    const counted = this.#granted(leaving).filter(({ isAside }) => !isAside);
+    const freeBytes = this.lane.bytesMax - bytesOf(counted);
+    const ownBytes = bytesOf(counted.filter((claim) => claim.client === client));
+    return counted.length === 0 || (bytes <= freeBytes && ownBytes <= 3 * freeBytes);
+  }
+
+  #granted(leaving: Claim | undefined): Claim[] {
+    return [...this.#claims.keys()].filter((claim) => claim.isGranted || claim === leaving);
+  }
+
+  #onTurnedDown(bytes: number, hasRoom: boolean): undefined {
+    this.hasRefused = this.#hasTurnedDown = true;
+    if (hasRoom) this.#violation ??= `needless: a ${this.kind} of ${bytes} bytes was turned down although it fits`;
+  }
+
+  /** Explains why a call need not have been ended, or returns undefined if others wait for its memory. */
+  #whyNeedless(leaving: Claim): string | undefined {
+    const waiting = [...this.#claims.keys()].filter(({ state }) => state === 'waiting');
+    if (!this.#hasTurnedDown && waiting.every(({ client, bytes }) => this.#hasRoom(client, bytes, leaving)))
+      return 'nobody waits for room';
+    const slow = this.#granted(leaving).filter(({ isAside, lastProgress }) => isAside || lastProgress !== undefined);
+    const isFull = bytesOf(slow) > asideLanes[this.kind] * this.lane.bytesMax;
+    return isFull && slow.some(({ isAside }) => !isAside) ? undefined : 'all slow holders could step aside';
   }
 
   #observe(holder: Holder, ask: (holder: Holder) => Claim | undefined, mayOverdraw = false): Claim | undefined {
@@ -109,6 +154,11 @@ export class LaneChecker {
   #onGivenWay(claim: Claim): void {
     this.#givenWay++;
     this.scene.totals[`${this.kind}sGivenWay`]++;
+    // Dropped events are read again, so no call ends.
+    if (this.kind === 'event') return;
+    this.hasRefused = true;
+    const reason = this.#whyNeedless(claim);
+    if (reason !== undefined) this.#violation ??= `needless: a ${this.kind} had to give way although ${reason}`;
     const connection = this.connectionOf(claim.client);
     if (connection === undefined || connection.hasStalled) return;
     const heldMs = this.scene.schedule.nowMs - (this.#claims.get(claim) as Observed).grantedMs;
@@ -129,6 +179,8 @@ export class LaneChecker {
       if (claim.state === 'released') this.#claims.delete(claim);
       if (!claim.isGranted) continue;
       grantedBytes += claim.bytes;
+      if (claim.isAside && seen.wasAside !== true) this.scene.totals.stepsAside++;
+      seen.wasAside = claim.isAside;
       const wantedSinceMs = claim.isAside ? this.#asideWantedSinceMs : this.#wantedSinceMs;
       const blockedMs = nowMs - Math.max(this.#stalledSinceMs(claim, seen), seen.grantedMs, wantedSinceMs);
       const isExcused = this.scene.disruptedUntilMs > seen.grantedMs;
@@ -156,6 +208,6 @@ export class LaneChecker {
     if (this.kind === 'event') return 0;
     const progress = claim.holder.progress();
     if (progress === undefined || progress !== seen.progress) Object.assign(seen, { progress, progressMs: nowMs });
-    return Math.min(seen.progressMs, this.connectionOf(claim.client)?.frozenSinceMs ?? nowMs);
+    return Math.min(seen.progressMs, this.connectionOf(claim.client)?.stalledSinceMs ?? nowMs);
   }
 }

@@ -4,7 +4,8 @@ import { Pins } from '../../mvcc/pins.js';
 import { EventSpan } from '../../mvcc/watch/event-span.js';
 import { ServerCall } from '../../wire/grpc/server-call.js';
 import { ServerConnection } from '../../wire/grpc/server-connection.js';
-import { Lane } from '../../wire/transit/lane.js';
+import { Account } from '../../wire/transit/budget.js';
+import { type Claim, Lane } from '../../wire/transit/lane.js';
 import { firstDetectingSeed } from '../faults/detection.js';
 import { noTransitTotals } from './totals.js';
 import { simulateTransit, type TransitPlant } from './transit-run.js';
@@ -16,7 +17,7 @@ export interface TransitMistake {
 }
 
 const { read } = EventSpan.prototype;
-const { reserve } = Lane.prototype;
+const { reserve, tick } = Lane.prototype;
 const { flushed, accept } = ServerConnection.prototype;
 
 export const transitMistakes: Readonly<Record<string, TransitMistake>> = {
@@ -64,6 +65,44 @@ export const transitMistakes: Readonly<Record<string, TransitMistake>> = {
           return reserve.call(this, client, bytes, { ...holder, progress: () => holder.progress() && 1 });
         },
       }),
+  },
+  'pings and renewals count as progress': {
+    breaks: 'stalled',
+    plant: (runtime) =>
+      runtime.replace(Lane.prototype, {
+        reserve(...[client, bytes, holder]: Parameters<typeof reserve>) {
+          const progress = () => {
+            const own = holder.progress();
+            return own !== undefined && client instanceof Account ? own + (client.link?.acknowledgedBytes ?? 0) : own;
+          };
+          return reserve.call(this, client, bytes, { ...holder, progress });
+        },
+      }),
+  },
+  'stalled holders give way although they have stepped aside': {
+    breaks: 'needless',
+    plant(runtime) {
+      const claims = new Set<Claim>();
+      runtime.replace(Lane.prototype, {
+        reserve(...args: Parameters<typeof reserve>) {
+          const claim = reserve.apply(this, args);
+          claims.add(claim);
+          return claim;
+        },
+        tick(elapsedMs: number) {
+          tick.call(this, elapsedMs);
+          for (const claim of claims) {
+            if (claim.lane !== this || !claim.isGranted || !claim.isAside || claim.idleMs < 2000) continue;
+            claim.release();
+            claim.holder.giveWay();
+          }
+        },
+      });
+    },
+  },
+  'a request that has to wait is refused': {
+    breaks: 'needless',
+    plant: (runtime) => runtime.replace(Account.prototype, { admitsLarge: () => false }),
   },
   "a socket's buffer is not counted": {
     breaks: 'bound',

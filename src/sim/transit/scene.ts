@@ -9,6 +9,8 @@ export interface Scene {
   readonly random: Random;
   readonly checker: Checker;
   readonly totals: TransitTotals;
+  /** Most clients have slow links, so that the lanes become full. */
+  readonly isCongested: boolean;
   /** Checks that hold only once the cluster has settled. */
   readonly finalChecks: (() => void)[];
   /** When the member last had no leader or installed a snapshot. Calls that were open then may be slow, or fail. */

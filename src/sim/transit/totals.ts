@@ -10,6 +10,7 @@ export const noTransitTotals = () => ({
   requestsGivenWay: 0,
   responsesGivenWay: 0,
   eventsGivenWay: 0,
+  stepsAside: 0,
   rereads: 0,
   rereadsInMessage: 0,
   lostWatches: 0,

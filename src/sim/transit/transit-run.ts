@@ -9,8 +9,9 @@
  *     exact       every response and event equals the model's, and none is missing or out of order
  *     watchEnds   a watch ends only if a compaction has removed what it needed
  *     small       small calls and renewals never wait
- *     stalled     a stalled holder keeps others waiting no longer than the contract says
- *     cutOff      a client that advances is not cut off
+ *     stalled     a stalled holder keeps others waiting no longer than the contract says, even if it pings and renews
+ *     needless    a new call is refused only if it does not fit, and a running one only if others wait for its memory
+ *     cutOff      a reader that advances is never cut off, and a slow sender only while others wait for a full lane
  *     turns       clients that wait take turns, and every call ends
  *     refusal     an error says truly whether to retry
  *     leak        in the end the budget is empty, and no revision is pinned
@@ -93,9 +94,18 @@ class TransitRun {
     this.#cluster = cluster;
     this.#machine = machines.length > 1 ? cluster.follower : cluster.leader;
     this.#host = cluster.hostOf(this.#machine);
-    this.#scene = { schedule, random, checker, totals, finalChecks: [], disruptedUntilMs: 0, isEnding: false };
+    this.#scene = {
+      schedule,
+      random,
+      checker,
+      totals,
+      isCongested: random.oneIn(2),
+      finalChecks: [],
+      disruptedUntilMs: 0,
+      isEnding: false,
+    };
     this.#checker = new BudgetChecker(this.#host.server.services.transit, this.#connections, this.#scene);
-    this.#limitBytes = random.pick(limitsBytes);
+    this.#limitBytes = this.#drawLimit();
     // Only the budget sees this limit, because the rest of a member cannot run in so little memory.
     Object.defineProperty(this.#host.assembled.budget, 'limitBytes', { get: () => this.#limitBytes, set() {} });
     cluster.onActivity = (machine) => {
@@ -118,7 +128,7 @@ class TransitRun {
     await cluster.run(500);
     this.#poll();
     this.#connect(true);
-    const [users, compacts] = [random.pick([4, 7, 14]), random.oneIn(2)];
+    const [users, compacts] = [this.#scene.isCongested ? 14 : random.pick([4, 7, 14]), random.oneIn(2)];
     const installsAtMs = cluster.machines.length > 1 ? 1000 * random.below(loadMs / 1000) : -1;
     for (let ms = 0; ms < loadMs; ms += 1000) {
       while (this.#users.length < users) this.#connect(false);
@@ -156,8 +166,13 @@ class TransitRun {
     this.#scene.schedule.after(pollMs, () => this.#poll());
   }
 
+  #drawLimit(): number {
+    const { random, isCongested } = this.#scene;
+    return random.pick(isCongested ? limitsBytes.slice(0, 2) : limitsBytes);
+  }
+
   #changeLimit(): void {
-    this.#limitBytes = this.#scene.random.pick(limitsBytes);
+    this.#limitBytes = this.#drawLimit();
     this.#scene.totals.limitChanges++;
   }
 

@@ -46,7 +46,7 @@ function processorMs() {
 /**
  * @param {string} name
  * @param {Target} target
- * @param {{ seed: number, inputs: number, isTimed?: boolean, onInput?: (input: Bytes) => void }} options
+ * @param {{ seed: number, inputs: number, isTimed?: boolean | undefined, onInput?: (input: Bytes) => void }} options
  * @returns {Promise<Outcome>}
  */
 export async function fuzz(name, target, { seed, inputs, isTimed = true, onInput = () => {} }) {

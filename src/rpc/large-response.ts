@@ -26,6 +26,8 @@ interface ResponseOptions {
   readonly taskQueue: TaskQueue;
   /** Rechecked after each slice. Set only for reads. */
   readonly permission?: Pick<CallPermission, 'error'> | undefined;
+  /** Whether its client may repeat the call. That is the default with `permission`. */
+  readonly isRead?: boolean;
   readonly range?: LoggedRange;
 }
 
@@ -80,11 +82,12 @@ export function whenReserved(call: Call, bytes: number, taskQueue: TaskQueue, bu
   else LargeResponse.start(call, slices(), { taskQueue });
 }
 
-function* drive(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
+function* drive(call: Call, slices: ResponseSlices, options: ResponseOptions): Slices {
+  const { taskQueue, permission, isRead = permission !== undefined } = options;
   const { pauses } = taskQueue;
   // A status cannot be sent in the middle of a message. After a reset, the client retries a read and gets the error.
   const fail = (error: ErrorName) =>
-    permission !== undefined && call.isInMessage ? call.refuseStream?.() : reject(call, error);
+    isRead && call.isInMessage ? call.refuseStream?.() : reject(call, error);
   try {
     let step = slices.next();
     for (; step.done !== true; step = slices.next()) {

@@ -62,7 +62,7 @@ export class RangeStreamMethod extends LargeResponseMethod implements Method {
     if (error !== undefined) return reject(call, error);
     call.span?.child('range_streaming', rangeStreamAttributes(request));
     const stream = new RangeStream(call, request, this.#deps);
-    const send = () => LargeResponse.start(call, stream.slices(), { taskQueue });
+    const send = () => LargeResponse.start(call, stream.slices(), { taskQueue, isRead: true });
     if (request.serializable || responder.member.canReadLocally) send();
     else responder.member.readIndex(new PendingRead(call, send));
   }

@@ -110,7 +110,8 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
   }
 
   get isInMessage(): boolean {
-    return this.method?.kind === 'unary' && this.headersSent;
+    const kind = this.method?.kind;
+    return kind === 'unary' ? this.headersSent : kind === 'serverStream' && this.unsentPartBytes > 0;
   }
 
   metadata(name: string): string | undefined {

@@ -374,8 +374,8 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     for (const call of this.#deadlines.expired(this.http2.all(), nowMs)) {
       if (call.ended) continue;
       // Reset a partly sent response, because clients report trailers in mid-message as "unexpected EOF".
-      if (call.isInMessage || (call.unsentPartBytes > 0 && call.method?.kind === 'serverStream')) {
-        if (call.isInMessage) this.deps.slow?.reportAbandoned(call, 'context deadline exceeded');
+      if (call.isInMessage) {
+        if (call.method?.kind === 'unary') this.deps.slow?.reportAbandoned(call, 'context deadline exceeded');
         this.ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
         this.http2.reset(call, errorCode.cancel);
       } else call.fail(grpcCode.deadlineExceeded, 'context deadline exceeded');

@@ -119,7 +119,7 @@ export interface Call {
    * reported as "unexpected EOF". Clients take this to mean that the call has changed nothing.
    */
   refuseStream?(): void;
-  /** Whether a part of the response to a unary call has been sent. */
+  /** Whether a part of the response to a unary call has been sent, or only a part of a server stream's message. */
   readonly isInMessage?: boolean;
 
   /** Stops delivering this call's messages until `resume`. Flow control then blocks the client. */

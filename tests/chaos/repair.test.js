@@ -22,7 +22,8 @@ function damage({ dataDir }, what) {
   const names = readdirSync(folder).filter((name) => /\.(values|wal)$/.test(name));
   const path = join(folder, names.sort().at(what === 'log' ? -1 : 0));
   const file = openSync(path, 'r+');
-  writeSync(file, 'damage', 60);
+  // The first block of values may be shorter than 60 bytes, because it is compressed.
+  writeSync(file, 'damage', what === 'log' ? 60 : 24);
   closeSync(file);
   return path;
 }

@@ -105,9 +105,9 @@ around(ValueFiles.prototype, 'create', (proceed) => {
   if (defragmentations === 0 || !isBeginningCopy()) return proceed();
   openFileError.hitOrThrow();
   const copy = proceed();
-  around(copy.index, 'unpack', (unpack) => {
+  around(copy.index, 'trim', (trim) => {
     copyError.hitOrThrow();
-    return unpack();
+    return trim();
   });
   return copy;
 });

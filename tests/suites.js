@@ -279,7 +279,6 @@ export const suites = [
     name: 'etcd-common',
     commands: [['tests/differential/etcd-suites/run.js', 'common']],
     needs: ['go', 'unshare', 'ip'],
-    release: 'short',
     alone: 'time',
     proves: "etcd's own tests/common pass with our programs, also in clusters with etcd 3.6",
   },

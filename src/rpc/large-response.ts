@@ -86,8 +86,7 @@ function* drive(call: Call, slices: ResponseSlices, options: ResponseOptions): S
   const { taskQueue, permission, isRead = permission !== undefined } = options;
   const { pauses } = taskQueue;
   // A status cannot be sent in the middle of a message. After a reset, the client retries a read and gets the error.
-  const fail = (error: ErrorName) =>
-    isRead && call.isInMessage ? call.refuseStream?.() : reject(call, error);
+  const fail = (error: ErrorName) => (isRead && call.isInMessage ? call.refuseStream?.() : reject(call, error));
   try {
     let step = slices.next();
     for (; step.done !== true; step = slices.next()) {

@@ -1,4 +1,4 @@
-// Proves: by the recorded durations, the release check fits in two hours, and the scheduled parts cover every suite.
+// Proves: by the recorded durations, the release check fits in 90 minutes, and the scheduled parts cover every suite.
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { gate, suites } from '../suites.js';
@@ -8,9 +8,9 @@ import { shortSuites } from './short-suites.ts';
 const all = [gate, ...suites, ...shortSuites];
 const namesOf = (some) => some.map(({ name }) => name).sort();
 
-test('the suites of the release check add up to at most two hours', () => {
+test('the suites of the release check add up to at most 90 minutes', () => {
   const release = all.filter((suite) => suite.release === true);
-  ok(elapsedSeconds(release) <= 2 * 3600, `${elapsedSeconds(release)} s`);
+  ok(elapsedSeconds(release) <= 90 * 60, `${elapsedSeconds(release)} s`);
 });
 
 test('every duration belongs to a suite', () => {

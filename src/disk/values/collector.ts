@@ -49,8 +49,9 @@ export interface CollectorDeps {
   /** The total bytes appended to the store, used to detect writes. */
   readonly appendedBytes: () => number;
   readonly isLive: (main: number, sub: number) => boolean;
-  /** Whether to copy files even if less than half of their data is dropped. */
+  /** See `RecodeTask`. */
   readonly hasUsers: () => boolean;
+  /** Whether to copy files even if less than half of their data is dropped. */
   readonly isNearQuota: () => boolean;
   /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
   readonly wake: () => void;

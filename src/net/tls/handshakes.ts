@@ -3,6 +3,9 @@
  *
  * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. If many clients connect
  * at once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
+ *
+ * Node gets a connection only once its first bytes are here. It then reads through buffers of at most 16 KiB. Otherwise
+ * it would allocate 64 KiB or twice that, and keep them until the connection closes.
  */
 import { X509Certificate } from 'node:crypto';
 import { Socket } from 'node:net';
@@ -55,6 +58,7 @@ export class Handshakes {
   readonly #requiresCertificates: boolean;
   readonly #revocations: Revocations;
   readonly #checksAddresses: boolean;
+  readonly #timeoutMs: number;
   /** Whether the common name in a client's certificate counts as its user's name. */
   readonly #usesCommonName: boolean;
   /** All connections whose handshake has not ended, including those in `#waiting`. */
@@ -65,6 +69,7 @@ export class Handshakes {
   /** Throws if the settings contradict each other, if a file cannot be read, or if this Node cannot serve TLS. */
   constructor(tls: TlsSettings, { timeoutMs, checksAddresses }: HandshakeOptions, events: HandshakeEvents) {
     this.#events = events;
+    this.#timeoutMs = timeoutMs;
     const { cert, key, clientCert, clientKey, crl, ca } = tls;
     const requestCert = requiresCertificates(tls);
     this.#requiresCertificates = requestCert;
@@ -100,8 +105,19 @@ export class Handshakes {
     connectionInfoOf(socket); // Read the addresses now, because a failure may be reported after the socket has closed.
     this.#inProgress.add(socket);
     socket.on('error', () => socket.destroy());
-    this.#waiting.push(socket);
-    if (!this.#isStarting) this.#startWaiting(performance.now());
+    const timer = setTimeout(() => socket.destroy(new Error('TLS handshake timeout')), this.#timeoutMs).unref();
+    const onClose = () => {
+      clearTimeout(timer);
+      if (this.#inProgress.delete(socket))
+        this.#reject(socket, { error: socket.errored === null ? 'EOF' : tlsErrorText(socket.errored) });
+    };
+    socket.once('close', onClose).once('readable', () => {
+      if (socket.readableLength === 0) return void socket.destroy();
+      clearTimeout(timer);
+      socket.off('close', onClose);
+      this.#waiting.push(socket);
+      if (!this.#isStarting) this.#startWaiting(performance.now());
+    });
   }
 
   /** Starts the waiting handshakes, in this turn and in the following ones. */
@@ -166,10 +182,11 @@ export class Handshakes {
     this.#reject(socket, { error: tlsErrorText(error) });
   }
 
-  #reject(socket: TLSSocket, details: Pick<FailedHandshake, 'error' | 'certificate'>): void {
+  #reject(socket: Socket, details: Pick<FailedHandshake, 'error' | 'certificate'>): void {
     socket.destroy();
     const { peer } = connectionInfoOf(rawSocketOf(socket));
-    this.#events.failed({ peer, serverName: socket.servername || '', ...details });
+    const serverName = (socket instanceof TLSSocket && socket.servername) || '';
+    this.#events.failed({ peer, serverName, ...details });
   }
 
   close(): void {

@@ -32,6 +32,7 @@ import {
 } from '../fixtures/tls-files.js';
 import { Http1Server } from '../http1/server.js';
 import { Handshakes } from './handshakes.js';
+import { rawSocketOf } from './tls-alert.js';
 
 const alice = certified(issued('alice'));
 const forger = certified(stranger.issue({ commonName: 'alice', ...validity }));
@@ -232,6 +233,32 @@ test('the handshakes of a crowd are spread over several turns', async (t) => {
   equal(started, crowd);
   t.after(() => door.close());
   for (const client of clients) client.destroy();
+});
+
+test('a large upload is read in pieces of 16 KiB, so that Node keeps no larger buffer', async (t) => {
+  const secured = Promise.withResolvers<Socket>();
+  const events = { secured: secured.resolve, failed() {}, unreadable() {}, protocols: () => [] };
+  const handshakes = new Handshakes(ofServer, { timeoutMs, checksAddresses: false }, events);
+  const door = createServer((socket) => handshakes.begin(socket)).listen(0, '127.0.0.1');
+  await once(door, 'listening');
+  t.after(() => door.close());
+  const socket = connect((door.address() as AddressInfo).port, '127.0.0.1');
+  await once(door, 'connection');
+  await new Promise(setImmediate);
+  connectTls({ ...trusting, socket, host: '127.0.0.1' }).end(new Uint8Array(1 << 20));
+  const server = await secured.promise;
+  const raw = rawSocketOf(server);
+  const readAt = [raw.bytesRead];
+  let bytes = 0;
+  server.on('data', ({ length }) => {
+    bytes += length;
+    readAt.push(raw.bytesRead);
+  });
+  await once(server, 'end');
+  equal(bytes, 1 << 20);
+  // A record has 16 KiB, so it can take two reads and a short one to complete it.
+  const stepMax = Math.max(...readAt.map((at, i) => at - (readAt[i - 1] ?? at)));
+  ok(stepMax < 40 << 10, `${stepMax} bytes were read for one record`);
 });
 
 test('a connection counts before its handshake, and is closed in favour of one that speaks', async () => {

@@ -58,6 +58,7 @@ export function logEvents(monitor: Monitor, log: Logger): void {
   monitor.on('retry', ({ error, delayMs }) => {
     warn('retrying a call to etcd', { error: error.message, delayMs: Math.round(delayMs) }, error.method + error.text);
   });
+  monitor.on('noSpace', ({ message }) => warn('etcd is full, and rejects writes', { error: message }, ''));
   monitor.on('login', ({ user }) => log.info('logged in to etcd', { user }));
   monitor.on('loginError', ({ message, text }) => warn('cannot log in to etcd', { error: message }, text));
   monitor.on('historyReset', ({ detail, previousRevision, revision }) => {

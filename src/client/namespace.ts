@@ -1,6 +1,6 @@
 /** A key prefix with the full API: reads, writes, watches, leases, locks and elections. */
 import type { CallOptions } from './caller.js';
-import type { ClientEvents, ClientListener, ConnectionState } from './channel/monitor.js';
+import type { ClientEvents, ClientListener, ConnectionState, Monitor } from './channel/monitor.js';
 import { channelDefaults } from './channel/options.js';
 import { Collection } from './collection.js';
 import type { EtcdError } from './errors.js';
@@ -157,6 +157,11 @@ export class Namespace extends Collection {
    */
   get lastError(): EtcdError | undefined {
     return this.parts.monitor.lastError;
+  }
+
+  /** The client's events, for recipes. All namespaces of one client return the same object. @internal */
+  get monitor(): Monitor {
+    return this.parts.monitor;
   }
 
   /**

@@ -1,4 +1,4 @@
-import { EtcdError, HistoryResetError } from '../client/index.js';
+import { EtcdError, HistoryResetError, type Namespace, type Pair } from '../client/index.js';
 
 /** Adds the recipe's name to cluster errors. `what` is, for example, `semaphore 'crawlers'`. */
 export async function withErrorContext<Result>(what: string, call: Promise<Result>): Promise<Result> {
@@ -22,4 +22,11 @@ export async function markTimeoutAmbiguous<Result>(write: Promise<Result>): Prom
     const isTimeout = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
     throw isTimeout ? cause.here({ isOutcomeUnknown: true }) : cause;
   }
+}
+
+/** The error for a recipe's key that something else has overwritten. It names the key with its namespace. */
+export function invalidKeyError(keys: Namespace, pair: Pair, expected: string): Error {
+  const key = Buffer.from(keys.at(pair.keyBytes).id, 'latin1').toString();
+  const found = JSON.stringify(pair.text().slice(0, 100));
+  return new Error(`the key '${key}' must hold ${expected}, not ${found}: correct or delete it`);
 }

@@ -166,6 +166,7 @@ export class Dispatcher {
     // The server may detect the expired deadline before the client does.
     const isTimeout = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
     if (isTimeout) this.credentials.timedOut(call.token, this.nowMs());
+    if (error.is('noSpace')) this.monitor.emit('noSpace', error);
     if (!this.#shouldRetry(call, decision, error)) return call.fail(error);
     call.lastError = error;
     const delayMs = backoffMs(call.attempts - 1);

@@ -38,6 +38,8 @@ export interface ClientEvents {
    * and locks have ended.
    */
   historyReset: [error: HistoryResetError];
+  /** A write was rejected because the cluster is full. @internal */
+  noSpace: [error: EtcdError];
   /** The client was closed. */
   close: [];
 }

@@ -1,6 +1,7 @@
 /** Stores the position of a durable subscription in the cluster. */
 import { type Namespace, retry } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
+import { invalidKeyError } from '../error-context.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import { retryOverQuota } from '../retry-over-quota.js';
 
@@ -18,6 +19,7 @@ export class Bookmark {
   /** Returns the stored position, or undefined for a new subscription. */
   async read(signal: AbortSignal): Promise<number | undefined> {
     const pair = await retry(() => this.#keys.get(this.#key, { signal }), signal);
+    if (pair !== undefined && !/^\d+$/.test(pair.text().trim())) throw invalidKeyError(this.#keys, pair, 'a revision');
     return pair && Number(pair.text());
   }
 

@@ -1,15 +1,16 @@
 // Proves: of many processes, one does what is due, another one takes over, and missed times are run once or skipped.
-import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Channel } from '../../client/channel/channel.js';
 import { ObservedChannel } from '../../client/fixtures/observed-channel.js';
 import { connect, Etcd } from '../../client/index.js';
 import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
 import { Relay } from '../../testing/relay.js';
 import { untilThere } from '../fixtures/until-there.js';
-import { type ScheduledRun, schedule } from '../index.js';
+import { type ScheduledRun, schedule, topic } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
@@ -158,4 +159,24 @@ test('a run that returns after a stop counts as missed, unless it has ignored it
     await once(log, 'next');
     equal(log.runs[1]?.dueMs === log.runs[0]?.dueMs, heedsSignal);
   }
+});
+
+test('a run that falls into a failover takes place, although missed runs are skipped', async () => {
+  const log = new Log();
+  const predecessor = await etcd.election('failover/leader').campaign('');
+  await using _ = schedule(etcd, 'failover', often, log.by('standby'), { missed: 'skip' });
+  await untilThere(etcd, 'failover/leader/', 2);
+  await sleep(50);
+  const resignedMs = Date.now();
+  await Promise.all([once(log, 'standby'), predecessor.resign()]);
+  ok((log.runs[0]?.dueMs ?? Number.NaN) < resignedMs);
+});
+
+test('a stored time or position that is invalid is reported with its key', async () => {
+  const app = etcd.namespace('app/');
+  await app.put('invalid/last', 'soon');
+  await using invalid = schedule(app, 'invalid', often, () => {});
+  match((await once(invalid, 'error'))[0].message, /'app\/invalid\/last' must hold a time, not "soon"/);
+  await app.put('news/readers/mail', 'soon');
+  await rejects(topic(app, 'news').subscribe({ name: 'mail' }), /'app\/news\/readers\/mail' must hold a revision/);
 });

@@ -11,9 +11,10 @@ import { checkLimits } from '../../base/call-options.js';
 import { checkOneOf } from '../../base/option-checks.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
-import { markTimeoutAmbiguous } from '../error-context.js';
+import { invalidKeyError, markTimeoutAmbiguous } from '../error-context.js';
 import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
+import { onNoSpace } from '../no-space.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import { whileLeading } from '../presence/leading.js';
 import { retryOverQuota } from '../retry-over-quota.js';
@@ -29,7 +30,8 @@ export interface ScheduleOptions {
    * How to handle runs that were missed while no process was running:
    * - `run` (default): run the job once to catch up, however many runs were missed. A run whose process dies counts as
    *   missed, so the job may run twice for one scheduled time.
-   * - `skip`: wait for the next scheduled time. The job never runs twice for one scheduled time.
+   * - `skip`: wait for the next scheduled time. The job never runs twice for one scheduled time. A run that a failover
+   *   or an outage has delayed still takes place, but not one whose time passes during the previous run.
    */
   readonly missed?: 'run' | 'skip' | undefined;
   /** The time zone, such as `Europe/Berlin`, in which a cron expression is evaluated. Default: UTC. */
@@ -51,9 +53,9 @@ export interface ScheduledRun {
 /** The events that a `Schedule` emits. */
 export interface ScheduleEvents {
   /**
-   * If `run` is given, the job threw in that run, and later runs still take place. If it is undefined, the schedule has
-   * ended in this process, for example because the user lost permission. As with any `error` event, the process ends if
-   * there is no listener.
+   * If `run` is given, the job threw in that run, or the run will have to wait because the cluster is full
+   * (`noSpace`). Later runs still take place. If it is undefined, the schedule has ended in this process, for example
+   * because the user lost permission. The process ends if there is no listener, unless the cluster is only full.
    */
   error: [cause: unknown, run?: ScheduledRun];
 }
@@ -68,6 +70,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   readonly #nextDueMs: (afterMs: number) => number;
   readonly #work: (run: ScheduledRun) => unknown;
   readonly #skipsMissed: boolean;
+  readonly #startedMs = Date.now();
   readonly #stopped = new AbortController();
   readonly #done: Promise<void>;
 
@@ -83,8 +86,13 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     this.#skipsMissed = options.missed === 'skip';
     const signal = anySignal(this.#stopped.signal, options.signal);
     const election = { ttlSeconds: options.ttlSeconds, signal };
+    onNoSpace(keys, signal, (error) => {
+      const run = { due: new Date(this.#nextDueMs(Date.now())), signal };
+      if (this.listenerCount('error') > 0) this.emit('error', error, run);
+    });
     this.#done = whileLeading(keys, 'leader', election, (leadership, signal) => this.#lead(leadership, signal)).catch(
       (cause: unknown) => {
+        this.#stopped.abort();
         this.emit('error', cause);
       },
     );
@@ -107,8 +115,10 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
 
   async #lead(leadership: Leadership, signal: AbortSignal): Promise<void> {
     let lastMs = await this.#loadLast(leadership, signal);
+    // A run that was due after this process had started was not missed, although no process was leading.
+    if (this.#skipsMissed) lastMs = Math.max(lastMs, this.#startedMs);
     for (;;) {
-      const dueMs = this.#nextDueMs(this.#skipsMissed ? Math.max(lastMs, Date.now()) : lastMs);
+      const dueMs = this.#nextDueMs(lastMs);
       await waitUntil(dueMs, signal);
       // Recheck leadership, because after a process pause this timer can fire before the lease's expiry timer.
       leadership.signal.throwIfAborted();
@@ -117,7 +127,7 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
       if (this.#skipsMissed) await this.#saveLast(doneMs, leadership);
       await this.#run(new Date(dueMs), signal);
       if (!this.#skipsMissed) await this.#saveLast(doneMs, leadership);
-      lastMs = doneMs;
+      lastMs = this.#skipsMissed ? Math.max(doneMs, Date.now()) : doneMs;
     }
   }
 
@@ -142,13 +152,13 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     if (knowsSignal) signal.throwIfAborted();
   }
 
-  /** Returns the time up to which runs have been handled. For a new schedule, that is now. */
+  /** Returns the time up to which runs have been handled. For a new schedule, that is when it was started. */
   async #loadLast(leadership: Leadership, signal: AbortSignal): Promise<number> {
     const pair = await retry(() => this.#keys.get('last', { signal }), signal);
-    if (pair !== undefined) return Date.parse(pair.text());
-    const nowMs = Date.now();
-    await this.#saveLast(nowMs, leadership);
-    return nowMs;
+    const lastMs = pair === undefined ? this.#startedMs : Date.parse(pair.text());
+    if (pair === undefined) await this.#saveLast(lastMs, leadership);
+    else if (Number.isNaN(lastMs)) throw invalidKeyError(this.#keys, pair, 'a time');
+    return lastMs;
   }
 
   /** Stores the time up to which runs have been handled. Rejects if another process may have taken over. */

@@ -4,14 +4,15 @@ import { exponentialMs } from '../../base/backoff.js';
 /** The latest due time that fits in a key's 15 digits. */
 const dueMsMax = 1e15 - 1;
 
-export function dueAfter(delayMs: number): number {
-  const dueMs = Math.ceil(Date.now() + Math.max(delayMs, 0));
+/** Returns undefined if there is no delay, so that the item does not wait for a worker whose clock is behind. */
+export function dueAfter(delayMs: number): number | undefined {
+  const dueMs = Math.ceil(Date.now() + delayMs);
   // Check the type, because untyped callers may pass a string.
   if (typeof delayMs !== 'number' || !(dueMs <= dueMsMax))
     throw new TypeError(
       `delayMs must be a number of milliseconds, not ${typeof delayMs === 'string' ? JSON.stringify(delayMs) : delayMs}`,
     );
-  return dueMs;
+  return delayMs > 0 ? dueMs : undefined;
 }
 
 const redeliveryMsMin = 1_000;

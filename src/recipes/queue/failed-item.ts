@@ -3,28 +3,12 @@ import { type Bytes, text } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { type CallOptions, type Operation, type Pair, signalOf } from '../../client/index.js';
 import { numericRange } from '../names.js';
+import { decodeRecord } from './attempt-record.js';
 import { idOf } from './item-id.js';
 import { checkRetryOptions } from './options.js';
 import type { WorkerContext } from './worker.js';
 
-/** What is stored about a failure, as JSON. */
-interface Failure {
-  readonly error: string;
-  readonly attempts: number;
-  readonly failedMs: number;
-}
-
-/** A failure must fit the padding of its item's addition, and the margin that a quota gives to a move. */
-const failureBytesMax = 1_024;
 const pageSize = 128;
-
-/** Describes a failure for storage. A long message is truncated. */
-export function encodeFailure(message: string, attempts: number): string {
-  for (let error = message.slice(0, failureBytesMax); ; error = error.slice(0, error.length * 0.9)) {
-    const json = JSON.stringify({ error, attempts, failedMs: Date.now() } satisfies Failure);
-    if (Buffer.byteLength(json) <= failureBytesMax) return json;
-  }
-}
 
 /** An item that has used its attempts, as listed by `Queue.failed`. */
 export class FailedItem<Value = Uint8Array> {
@@ -32,7 +16,7 @@ export class FailedItem<Value = Uint8Array> {
   readonly id: string | undefined;
   /** The raw value. */
   readonly valueBytes: Uint8Array;
-  /** The message of the last error, truncated to about 1,000 bytes. */
+  /** The message of the last error and those of its causes, truncated to about 1,000 bytes. */
   readonly error: string;
   /** How many attempts the item has had. */
   readonly attempts: number;
@@ -43,14 +27,14 @@ export class FailedItem<Value = Uint8Array> {
 
   /** @internal */
   constructor(context: WorkerContext<Value>, pair: Pair, attempts: Pair | undefined) {
-    const failure = attempts?.valueBytes.length ? attempts.json<Failure>() : undefined;
+    const failure = decodeRecord(attempts);
     this.#context = context;
     this.#pair = pair;
     this.id = idOf(pair.key);
     this.valueBytes = pair.valueBytes;
-    this.error = failure?.error ?? "the item is too close to the cluster's request limit";
-    this.attempts = failure?.attempts ?? attempts?.version ?? 0;
-    this.failedAt = failure && new Date(failure.failedMs);
+    this.error = failure.error ?? "the item is too close to the cluster's request limit";
+    this.attempts = failure.attempts;
+    this.failedAt = failure.failedMs === undefined ? undefined : new Date(failure.failedMs);
   }
 
   /** The value, as in `Item.value`. In a JSON queue, reading this property throws if the value is invalid. */

@@ -24,13 +24,15 @@ export interface Claim {
   readonly entry: WaitQueueEntry;
   readonly pair: Pair;
   readonly attempt: number;
+  /** True if the previous attempt ended with its worker's lease. */
+  readonly wasOrphaned: boolean;
 }
 
 export type ItemOutcome =
   /** Complete the item, and apply these operations with it. */
   | { readonly also: readonly Operation<unknown>[] }
-  /** Requeue it, immediately or at `dueMs`. */
-  | { readonly dueMs?: number | undefined }
+  /** Requeue it, immediately or at `dueMs`. This counts as an attempt, unless `isUncounted`. */
+  | { readonly dueMs?: number | undefined; readonly isUncounted?: boolean; readonly isOrphaned?: boolean }
   /** Requeue it without counting an attempt, because no caller has seen it. */
   | { readonly isUndelivered: true }
   /** Keep it as failed, with this description. */
@@ -47,7 +49,8 @@ export interface ReleaseOptions extends CallOptions {
  * result.
  */
 class Settlement {
-  outcome: ItemOutcome = {};
+  /** The initial outcome applies if the lease ends first. */
+  outcome: ItemOutcome = { isOrphaned: true };
   readonly #keys: Namespace;
   readonly #entry: WaitQueueEntry;
   readonly #settle: (outcome: ItemOutcome) => Promise<void>;
@@ -84,6 +87,8 @@ export class Item<Value = Uint8Array> extends LockHandle {
   readonly valueBytes: Uint8Array;
   /** The delivery attempt, starting at 1. It is higher if an earlier worker took the item and did not finish it. */
   readonly attempt: number;
+  /** True if the previous attempt ended with its worker's lease. @internal */
+  readonly wasOrphaned: boolean;
   readonly #keys: Namespace;
   readonly #codec: Codec<never, Value>;
   readonly #settlement: Settlement;
@@ -91,7 +96,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   #isDoneUnconfirmed = false;
 
   constructor(
-    { entry, pair, attempt }: Claim,
+    { entry, pair, attempt, wasOrphaned }: Claim,
     { keys, codec }: { readonly keys: Namespace; readonly codec: Codec<never, Value> },
     settle: (outcome: ItemOutcome) => Promise<void>,
   ) {
@@ -100,6 +105,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
     this.id = idOf(pair.key);
     this.valueBytes = pair.valueBytes;
     this.attempt = attempt;
+    this.wasOrphaned = wasOrphaned;
     this.#keys = keys;
     this.#codec = codec;
     this.#settlement = settlement;

@@ -5,8 +5,8 @@
  *                            ▲           worker/ITEM
  *                            └─ failed/ITEM ◄──┘
  *
- * A released item may also return to `later`. `attempts/ITEM` is put each time that the item returns, so its version
- * counts the attempts. For a failed item, its value describes the failure. It is deleted when the item is done.
+ * A released item may also return to `later`. `attempts/ITEM` is put each time that the item returns, and is deleted
+ * when the item is done. `attempt-record.ts` describes its value.
  *
  * `worker/ITEM` is attached to the worker's lease. It is created and deleted together with `taken/ITEM`, unless the
  * lease ends. A taken item without a worker key is therefore an orphan, and returns to `ready`.
@@ -29,6 +29,7 @@ import {
 } from '../../client/index.js';
 import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
+import { decodeRecord, encodeRecord } from './attempt-record.js';
 import { freeingId } from './id-handover.js';
 import { type Claim, type ItemOutcome, itemLostError } from './item.js';
 import { encodedId, idOf } from './item-id.js';
@@ -169,7 +170,8 @@ export class QueueLayout {
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
     const entry = new ItemEntry(this.#keys, this.worker(item), lease, found?.createRevision ?? done.revision);
-    return { entry, pair, attempt: 1 + (done.results[0]?.version ?? 0) };
+    const record = decodeRecord(done.results[0]);
+    return { entry, pair, attempt: record.attempts + 1, wasOrphaned: record.isOrphaned === true };
   }
 
   /** Sets aside an item that is too large to claim, because it would block those behind it. */
@@ -190,19 +192,21 @@ export class QueueLayout {
   }
 
   /** Returns the operations that carry out `outcome`, once the item has left `taken`. */
-  #operationsFor(outcome: ItemOutcome, { key, valueBytes }: Pair): Operation<unknown>[] {
+  #operationsFor(outcome: ItemOutcome, { pair: { key, valueBytes }, attempt }: Claim): Operation<unknown>[] {
     const item = this.itemNameOf(key);
     const putAt = (to: string) => this.#keys.at(to).put(valueBytes);
     if ('also' in outcome) return [...this.deleteRecords(item), ...outcome.also];
     if ('failure' in outcome) return [this.attempts(item).put(outcome.failure), putAt(this.failed(item))];
     if ('isUndelivered' in outcome) return [putAt(this.ready(item))];
-    return [this.attempts(item).put(''), putAt(this.unclaimed(item, outcome.dueMs))];
+    const { dueMs, isUncounted, isOrphaned } = outcome;
+    const record = encodeRecord({ attempts: isUncounted ? attempt - 1 : attempt, isOrphaned });
+    return [this.attempts(item).put(record), putAt(this.unclaimed(item, dueMs))];
   }
 
-  async #settle({ entry, pair }: Claim, outcome: ItemOutcome): Promise<void> {
-    const { lease, exists, key } = entry;
+  async #settle(claim: Claim, outcome: ItemOutcome): Promise<void> {
+    const { lease, exists, key } = claim.entry;
     const item = this.itemNameOf(key);
-    const next = this.#operationsFor(outcome, pair);
+    const next = this.#operationsFor(outcome, claim);
     const txn = this.#keys
       .txn()
       .if(exists)
@@ -267,13 +271,15 @@ export class QueueLayout {
   }
 
   async #moveOrphan(key: string, signal: AbortSignal): Promise<void> {
-    const pair = await retry(() => this.#keys.get(key, { signal }), signal);
-    if (pair === undefined) return;
     const item = this.itemNameOf(key);
+    const { pairs } = await retry(() => this.#keys.getMany([key, this.#attemptsKey(item)], { signal }), signal);
+    const [pair, attempts] = pairs;
+    if (pair === undefined) return;
+    const record = encodeRecord({ attempts: decodeRecord(attempts).attempts + 1, isOrphaned: true });
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(key).modRevision.equals(pair.modRevision), this.#keys.at(this.worker(item)).version.equals(0))
-      .then(this.attempts(item).put(''), ...this.#move(pair, this.ready(item)));
+      .then(this.attempts(item).put(record), ...this.#move(pair, this.ready(item)));
     await retryOverQuota(() => txn.commit({ signal }), signal);
   }
 

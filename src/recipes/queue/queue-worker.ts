@@ -2,16 +2,19 @@
 
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { inspect } from 'node:util';
 import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable, EtcdError, HistoryResetError, isClientClosed, type Limits } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { withErrorContext } from '../error-context.js';
+import { failureText } from '../failure-text.js';
+import { onNoSpace } from '../no-space.js';
+import { firstSuspectAttempt, isolationMs } from '../suspects.js';
 import { timeoutSignalOf } from '../time-limit.js';
+import { encodeFailure } from './attempt-record.js';
 import { dueAfter, redeliveryDelayMs } from './delay.js';
-import { encodeFailure } from './failed-item.js';
 import type { Item, ItemOutcome } from './item.js';
+import { Slots } from './slots.js';
 import { Worker, type WorkerContext } from './worker.js';
 
 /** The function that `Queue.work` calls for each item. The item is done if it returns, and retried if it throws. */
@@ -23,7 +26,8 @@ export interface QueueWorkOptions {
   readonly concurrency?: number | undefined;
   /**
    * How many attempts an item gets before it is kept as failed. An attempt also counts if its worker dies or loses its
-   * lease, so an item that crashes its workers fails too. `Infinity` retries without limit. Default: 5.
+   * lease, so an item that crashes its workers fails too. After such an attempt, an item starts alone if the next one
+   * is its third or a later one, or its last. `Infinity` retries without limit. Default: 5.
    */
   readonly attempts?: number | undefined;
   /**
@@ -41,8 +45,8 @@ export interface QueueWorkOptions {
 export interface QueueWorkerEvents {
   /**
    * The cluster has rejected the worker, for example because its user lacks a permission, or `backoff` has failed. The
-   * worker keeps trying. Without a listener, the error ends the process, unless it is a `CORRUPT` alarm or a full
-   * quota. Outages and the errors of the handler are not reported here.
+   * worker keeps trying. Without a listener, the error ends the process, unless it is a `NOSPACE` or `CORRUPT` alarm or
+   * a full quota. Outages and the errors of the handler are not reported here.
    */
   error: [cause: unknown];
 }
@@ -59,24 +63,21 @@ function checkCount(name: string, value: number): void {
     );
 }
 
-/** A handler can throw anything, including an object that cannot be converted to a string. */
-const messageOf = (cause: unknown): string =>
-  cause instanceof Error ? String(cause.message || cause.name) : typeof cause === 'string' ? cause : inspect(cause);
+/** Ignores errors: the item is lost, or `onStuck` has the error. Either way, it returns to the queue. */
+const settle = (item: Item<unknown>, outcome: ItemOutcome) => item.settle(outcome).catch(() => {});
 
 /** A worker that handles the items of a queue in this process, as returned by `Queue.work`. */
 export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements AsyncDisposable {
   readonly #context: WorkerContext<unknown>;
   readonly #handler: ItemHandler<unknown>;
-  readonly #concurrency: number;
+  readonly #slots: Slots;
   readonly #attempts: number;
   readonly #backoff: NonNullable<QueueWorkOptions['backoff']>;
   readonly #ttlSeconds: number | undefined;
-  readonly #running = new Set<Promise<void>>();
   readonly #closing = new AbortController();
   /** Aborts when the worker must take no more items. */
   readonly #signal: AbortSignal;
   readonly #closed: Promise<void>;
-  #onSlotFree = () => {};
 
   /** @internal */
   constructor(context: WorkerContext<unknown>, handler: ItemHandler<unknown>, options: QueueWorkOptions) {
@@ -91,7 +92,7 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
       throw new RangeError(`ttlSeconds must be a positive number, not ${ttlSeconds}`);
     this.#context = context;
     this.#handler = handler;
-    this.#concurrency = concurrency;
+    this.#slots = new Slots(context.keys, concurrency);
     this.#attempts = attempts;
     this.#backoff = backoff;
     this.#ttlSeconds = ttlSeconds;
@@ -117,19 +118,24 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
   async #run(): Promise<void> {
     const signal = this.#signal;
     void this.#deleteStaleIds();
+    const stopped = new AbortController();
+    onNoSpace(this.#context.keys, stopped.signal, (error) => this.#report(error.here({ purpose: this.#label })));
     while (!signal.aborted) {
       try {
-        await withErrorContext(`queue '${this.#context.name}'`, this.#workWithOneLease());
+        await withErrorContext(this.#label, this.#workWithOneLease());
       } catch (cause) {
         if (signal.aborted || isClientClosed(cause)) break;
-        // An alarm or a full quota is no mistake of this program, so it must not end the process.
-        const isTemporary = cause instanceof EtcdError && cause.is('corrupt', 'quotaExceeded');
-        if (!isTemporary || this.listenerCount('error') > 0) this.#report(cause);
+        this.#report(cause);
         await sleep(errorPauseMs, undefined, { signal }).catch(() => {});
       }
     }
     this.#closing.abort();
-    await Promise.all(this.#running);
+    await this.#slots.untilEmpty();
+    stopped.abort();
+  }
+
+  get #label(): string {
+    return `queue '${this.#context.name}'`;
   }
 
   /** Takes and starts items. Resolves if the lease is lost. */
@@ -144,11 +150,14 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
     };
     const worker = await Worker.create(context, { ttlSeconds: this.#ttlSeconds, signal });
     try {
-      for (;;) {
+      // Suspects come in groups, and only one can start, so claim a single item after one.
+      for (let suspect: Item<unknown> | undefined; ;) {
         // Handlers that outlive their lease still occupy their slots.
-        if (this.#running.size >= this.#concurrency)
-          await abortable(new Promise<void>((resolve) => (this.#onSlotFree = resolve)), signal);
-        for (const item of await worker.takeUpTo(this.#concurrency - this.#running.size)) this.#start(item);
+        const free = await this.#slots.untilFree(signal);
+        const items = await worker.takeUpTo(suspect === undefined ? free : 1);
+        suspect = items.find((item) => this.#isSuspect(item));
+        if (suspect === undefined) for (const item of items) this.#slots.occupy(this.#process(item));
+        else await this.#isolate(suspect, items, signal);
       }
     } catch (cause) {
       if (!worker.hasLostLease(cause) && !(cause instanceof HistoryResetError)) throw cause;
@@ -157,16 +166,33 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
     }
   }
 
-  #start(item: Item<unknown>): void {
-    const running: Promise<void> = this.#outcomeOf(item)
-      .then((outcome) => item.settle(outcome))
-      // The item is lost, or `onStuck` has the error. Either way, it returns to the queue.
-      .catch(() => {})
-      .then(() => {
-        this.#running.delete(running);
-        this.#onSlotFree();
-      });
-    this.#running.add(running);
+  #isSuspect({ wasOrphaned, attempt }: Item<unknown>): boolean {
+    return wasOrphaned && attempt >= firstSuspectAttempt(this.#attempts) && attempt <= this.#attempts;
+  }
+
+  /**
+   * Starts a suspect if it can run alone, and resolves when the worker may claim again. All claimed items that do not
+   * start return to the queue first, because a crash would cost them an attempt.
+   */
+  async #isolate(suspect: Item<unknown>, claimed: readonly Item<unknown>[], signal: AbortSignal): Promise<void> {
+    const slots = this.#slots;
+    const others = claimed.filter((item) => item !== suspect);
+    const returned = Promise.all(others.map((item) => settle(item, { isUndelivered: true })));
+    if (!slots.isQuiet) await settle(suspect, { isUndelivered: true });
+    // Another suspect has been running for long. Delay this one, which would block the items behind it.
+    else if (slots.hasSuspect)
+      await settle(suspect, { dueMs: dueAfter(isolationMs), isUncounted: true, isOrphaned: true });
+    else
+      slots.occupy(
+        returned.then(() => this.#process(suspect)),
+        { isSuspect: true },
+      );
+    await returned;
+    await slots.untilQuiet(signal);
+  }
+
+  async #process(item: Item<unknown>): Promise<void> {
+    await settle(item, await this.#outcomeOf(item));
   }
 
   async #outcomeOf(item: Item<unknown>): Promise<ItemOutcome> {
@@ -184,11 +210,11 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
   }
 
   #afterFailure(attempt: number, cause: unknown): ItemOutcome {
-    if (attempt >= this.#attempts) return { failure: encodeFailure(messageOf(cause), attempt) };
+    if (attempt >= this.#attempts) return { failure: encodeFailure(cause, attempt) };
     try {
       return { dueMs: dueAfter(this.#backoff(attempt, cause)) };
     } catch (error) {
-      this.#report(new Error(`queue '${this.#context.name}': backoff failed: ${messageOf(error)}`, { cause: error }));
+      this.#report(new Error(`${this.#label}: backoff failed: ${failureText(error)}`, { cause: error }));
       return { dueMs: dueAfter(redeliveryDelayMs(attempt)) };
     }
   }
@@ -204,6 +230,8 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
 
   /** Emits outside the caller, so that a listener which throws cannot end the worker's loop. */
   #report(cause: unknown): void {
-    queueMicrotask(() => this.emit('error', cause));
+    // An alarm or a full quota is no mistake of this program, so it must not end the process.
+    const isTemporary = cause instanceof EtcdError && cause.is('noSpace', 'corrupt', 'quotaExceeded');
+    queueMicrotask(() => (!isTemporary || this.listenerCount('error') > 0) && this.emit('error', cause));
   }
 }

@@ -7,7 +7,7 @@ import { ReorderingChannel } from '../../client/fixtures/reordering-channel.js';
 import { connect, Etcd, EtcdError, type Interceptor } from '../../client/index.js';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { untilThere } from '../fixtures/until-there.js';
-import { type FailedItem, type Queue, queue } from '../index.js';
+import { type FailedItem, type Item, type Queue, queue } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 const none = { ready: 0, delayed: 0, running: 0, failed: 0 };
@@ -50,7 +50,8 @@ test('an item is retried after its backoff, kept with its last error, and can st
 
 test('whatever a handler throws is kept, and removing failed items leaves nothing', async () => {
   const jobs = queue(etcd, 'thrown');
-  const thrown = [undefined, 'text', Object.create(null), new Error('é\0'.repeat(1e6))];
+  const unprintable = Object.assign(new Error(), { message: Object.create(null) });
+  const thrown = [undefined, 'text', unprintable, new Error('é\0'.repeat(1e6), { cause: new Error('the cause') })];
   for (let i = 0; i < 140; i++) await jobs.add(`${i}`, { id: `${i}` });
   const worker = jobs.work((item) => Promise.reject(thrown[Number(item.text())]), { attempts: 1, concurrency: 50 });
   await untilThere(etcd, 'thrown/failed/', 140);
@@ -60,6 +61,7 @@ test('whatever a handler throws is kept, and removing failed items leaves nothin
     failed.slice(0, 4).map(({ error }) => error.slice(0, 9)),
     ['undefined', 'text', '[Object: ', 'é\0é\0é\0é\0é'],
   );
+  match(`${failed[3]?.error}`, /: the cause$/);
   await Promise.all(failed.map((item) => item.remove()));
   equal(await etcd.count({ prefix: 'thrown/' }), 0);
 });
@@ -169,7 +171,8 @@ test('due items and orphans count as ready, and the items of a nested queue do n
   const lease = await etcd.lease(60);
   await jobs.take({ lease });
   await lease.revoke();
-  await jobs.add('b', { delayMs: 0 });
+  await jobs.add('b', { delayMs: 1 });
+  await sleep(3);
   await queue(etcd, 'counted/failed/1').add('c');
   deepEqual(await jobs.counts(), { ...none, ready: 2 });
   deepEqual(await failedOf(jobs), []);
@@ -246,3 +249,59 @@ for (const error of ['corrupt', 'quotaExceeded'] as const)
     await using _ = queue(client, error).work(open);
     await opened;
   });
+
+test('a delay of 0 does not depend on the clock of the process that asks for it', async (t) => {
+  const jobs = queue(etcd, 'no-delay');
+  const nowMs = Date.now();
+  const clock = t.mock.method(Date, 'now', () => nowMs + 3_600_000);
+  await jobs.add('released');
+  await (await jobs.take()).release({ delayMs: 0 });
+  await jobs.add('added', { delayMs: 0 });
+  await etcd
+    .txn()
+    .then(jobs.adding('in a transaction', { delayMs: 0 }))
+    .commit();
+  clock.mock.restore();
+  deepEqual(await jobs.counts(), { ...none, ready: 3 });
+});
+
+/** Adds items whose workers have died `crashes` times. */
+async function addOrphans(jobs: Queue, values: readonly string[], crashes: number): Promise<void> {
+  await jobs.addAll(values);
+  for (let i = 0; i < crashes; i++) {
+    await using lease = await etcd.lease(60);
+    for (const _ of values) await jobs.take({ lease });
+  }
+}
+
+test('items that have crashed twice, or have one attempt left, run alone, also among those of another queue', async () => {
+  const [twice, last] = [queue(etcd, 'crashed-twice'), queue(etcd, 'crashed-last')];
+  await addOrphans(twice, ['a', 'b', 'c'], 2);
+  await addOrphans(last, ['d', 'e'], 1);
+  const [running, seen] = [new Set<string>(), [] as string[]];
+  const handler = async (item: Item) => {
+    running.add(item.text());
+    await sleep(20);
+    seen.push(`${[...running].join('+')} ${item.attempt}`);
+    running.delete(item.text());
+  };
+  await using _ = twice.work(handler, { concurrency: 8 });
+  await using __ = last.work(handler, { concurrency: 8, attempts: 2 });
+  while (seen.length < 5) await sleep(10);
+  deepEqual(seen.sort(), ['a 3', 'b 3', 'c 3', 'd 2', 'e 2']);
+});
+
+test('one crash, or any number of errors, leaves the concurrency as it is', { timeout: 20_000 }, async () => {
+  const jobs = queue(etcd, 'crashed-once');
+  await addOrphans(jobs, ['a', 'b', 'c'], 1);
+  const gates = [gate(), gate(), gate()];
+  let calls = 0;
+  const handler = async ({ attempt }: Item) => {
+    if (++calls % 3 === 0) gates[attempt - 2]?.open();
+    await gates[attempt - 2]?.opened;
+    if (attempt < 4) throw new Error('again');
+  };
+  await using _ = jobs.work(handler, { concurrency: 3, backoff: () => 0 });
+  await gates[2]?.opened;
+  equal(calls, 9);
+});

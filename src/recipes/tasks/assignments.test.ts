@@ -64,3 +64,16 @@ test('the plan agrees with plain lists, whatever happens', () => {
     }
   });
 });
+
+test('a suspect starts alone, never beside another, and waits at most a minute for a task that hangs', () => {
+  const plan = new Assignments();
+  const next = (seconds: number) => plan.next(seconds * 1000)?.task;
+  plan.setSlots('only', 4);
+  for (const task of ['hangs', 'first', 'second', 'other']) plan.enqueue(task);
+  equal(next(0), 'hangs');
+  for (const task of ['first', 'second']) plan.suspect(task);
+  deepEqual([59, 60, 119, 120, 999].map(next), [undefined, 'first', undefined, 'other', undefined]);
+  plan.remove('first');
+  plan.release('first');
+  equal(next(999), 'second');
+});

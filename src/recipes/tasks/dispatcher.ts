@@ -5,6 +5,7 @@
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Change, Mirror, Namespace } from '../../client/index.js';
+import { firstSuspectAttempt } from '../suspects.js';
 import { type Assignment, Assignments } from './assignments.js';
 import { inboxKey, taskRefs } from './task-keys.js';
 
@@ -14,10 +15,14 @@ const inFlightMax = 64;
 const claimTimeoutMs = 2_000;
 /** The pause after a failed claim, which lets the mirror catch up. */
 const pauseMs = 100;
+/** The interval at which assigning is tried again, because the isolation of a suspect also ends with time. */
+const reassignIntervalMs = 5_000;
 
 export class Dispatcher {
   readonly #keys: Namespace;
   readonly #signal: AbortSignal;
+  /** A task that has had this many attempts is a suspect, because only the loss of its worker repeats a task. */
+  readonly #suspectTries: number;
   readonly #mirror: Mirror;
   readonly #plan = new Assignments();
   /** The revisions of accepted claims that the mirror has not reached yet. A reload of the mirror may skip a claim. */
@@ -25,7 +30,8 @@ export class Dispatcher {
   #inFlight = 0;
 
   /** The dispatcher runs until the signal aborts. */
-  constructor(keys: Namespace, signal: AbortSignal) {
+  constructor(keys: Namespace, attemptsMax: number, signal: AbortSignal) {
+    this.#suspectTries = firstSuspectAttempt(attemptsMax) - 1;
     this.#keys = keys;
     this.#signal = signal;
     this.#mirror = keys.namespace('board/').mirror({ prefix: '' }, { signal });
@@ -35,7 +41,8 @@ export class Dispatcher {
   /** Dispatches until the signal aborts or the tasks cannot be read, and then rejects. */
   async run(): Promise<never> {
     await this.#mirror.ready;
-    const [cause] = await once(this.#mirror, 'error', { signal: this.#signal });
+    const timer = setInterval(() => this.#assign(), reassignIntervalMs).unref();
+    const [cause] = await once(this.#mirror, 'error', { signal: this.#signal }).finally(() => clearInterval(timer));
     throw cause;
   }
 
@@ -89,7 +96,10 @@ export class Dispatcher {
     if (!this.#mirror.has(`claims/${task}`)) this.#plan.release(task, this.#mirror.has(`tasks/${task}`));
   }
 
-  /** Writes a claim and resolves to its revision. Undefined if the task is taken or deleted, or the worker has left. */
+  /**
+   * Writes a claim and resolves to its revision. Undefined if the task is taken or deleted, turns out to be a suspect,
+   * or the worker has left.
+   */
   async #claim({ task: id, worker }: Assignment): Promise<number | undefined> {
     const lease = this.#mirror.get(`workers/${worker}`)?.lease;
     if (lease === undefined) return undefined;
@@ -99,8 +109,13 @@ export class Dispatcher {
     const txn = this.#keys
       .txn()
       .if(task.version.greaterThan(0), claim.version.equals(0), slots.lease.equals(lease), slots.value.notEquals('0'))
-      .then(claim.put(worker, { lease }), inbox.put('', { lease }), tries.put(''));
-    const { succeeded, revision } = await txn.commit({ signal: this.#signal, timeoutMs: claimTimeoutMs });
-    return succeeded ? revision : undefined;
+      .if(...(this.#plan.isSuspect(id) ? [] : [tries.version.lessThan(this.#suspectTries)]))
+      .then(claim.put(worker, { lease }), inbox.put('', { lease }), tries.put(''))
+      .else(tries.get());
+    const done = await txn.commit({ signal: this.#signal, timeoutMs: claimTimeoutMs });
+    if (done.succeeded) return done.revision;
+    const isSuspect = (done.results[0]?.version ?? 0) >= this.#suspectTries;
+    if (isSuspect && this.#mirror.has(`tasks/${id}`)) this.#plan.suspect(id);
+    return undefined;
   }
 }

@@ -246,3 +246,25 @@ test('a late claim does not reach a worker that takes no more tasks', async () =
   await etcd.put(`closing/board/workers/${worker.name}`, '0', { ignoreLease: true });
   equal(((await claim()) as TxnResponse).succeeded, false);
 });
+
+test('a task that ends its workers fails alone', async () => {
+  const pool = tasks<string, string>(etcd, 'suspects');
+  const submitted = await Promise.all(['a', 'bad', 'b', 'c'].map((id) => pool.submit(id, { id })));
+  await using _ = await pool.work(
+    async ({ id, signal }) => {
+      if (id === 'bad') await revokeClaim('suspects', id);
+      await sleep(id === 'bad' ? 60_000 : 200, undefined, { signal });
+      return id;
+    },
+    { concurrency: 4 },
+  );
+  deepEqual(await Promise.all(submitted.map((task) => task.result().catch(() => 'failed'))), ['a', 'failed', 'b', 'c']);
+});
+
+test('a failure names its causes, and an error without a usable message fails its task too', async () => {
+  const pool = tasks<number>(etcd, 'thrown');
+  const thrown = [new Error('outer', { cause: 'inner' }), Object.assign(new Error(), { message: Symbol('odd') })];
+  await using _ = await pool.work(({ input }) => Promise.reject(thrown[input]));
+  await rejects((await pool.submit(0)).result(), /outer: inner/);
+  await rejects((await pool.submit(1)).result(), /odd/);
+});

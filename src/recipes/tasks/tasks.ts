@@ -35,7 +35,8 @@ export interface WorkOptions extends PresenceOptions {
   readonly name?: string | undefined;
   /**
    * A task fails once this many workers have died or been disconnected while running it. This limit keeps a task that
-   * crashes its worker from being retried forever. Default: 3.
+   * crashes its worker from being retried forever. From its third attempt on, and in its last, a task starts alone.
+   * Default: 3.
    */
   readonly maxAttempts?: number | undefined;
 }
@@ -94,7 +95,9 @@ export class Tasks<Input, Result, Progress, Read = Input> {
     const spec = { key: `board/workers/${name}`, value: slots, encode: String, ttlSeconds, signal, timeoutMs };
     const presence = await Presence.begin(keys, spec);
     const dispatch = (signal: AbortSignal) =>
-      whileLeading(keys, 'dispatcher', { ttlSeconds, signal }, (_, stop) => new Dispatcher(keys, stop).run());
+      whileLeading(keys, 'dispatcher', { ttlSeconds, signal }, (_, stop) =>
+        new Dispatcher(keys, attemptsMax, stop).run(),
+      );
     return new Worker({
       keys,
       name,

@@ -17,8 +17,10 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
+import { failureText } from '../failure-text.js';
 import { jsonText } from '../json.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
+import { onNoSpace } from '../no-space.js';
 import type { Presence } from '../presence/presence.js';
 import { retryOverQuota } from '../retry-over-quota.js';
 import { timeoutSignalOf } from '../time-limit.js';
@@ -45,7 +47,10 @@ export type TaskHandler<Input, Result, Progress> = (task: AssignedTask<Input, Pr
 
 /** The events that a `Worker` emits. */
 export interface WorkerEvents {
-  /** The worker stopped receiving tasks, for example because its user lost read permission. */
+  /**
+   * The worker stopped receiving tasks, for example because its user lost read permission. If the cluster is only full
+   * (`noSpace`), the worker continues when there is space, and the error needs no listener.
+   */
   error: [cause: unknown];
 }
 
@@ -100,6 +105,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     this.#inbox.on('error', fail);
     this.#inbox.ready.catch(fail);
     deps.dispatch(this.#stopped.signal).catch(fail);
+    onNoSpace(deps.keys, this.#stopped.signal, (error) => this.listenerCount('error') > 0 && fail(error));
     // Stop all tasks when the registration is lost, because they will be reassigned.
     deps.presence.on('lost', () => {
       for (const id of this.#running.keys()) this.#stop(id);
@@ -229,7 +235,7 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
       const input = codec.decode(stored.valueBytes as Bytes);
       return { outcome: jsonText({ value: await work({ ...task, input }) } satisfies Outcome), hasFailed: false };
     } catch (cause) {
-      return failed(cause instanceof Error ? cause.message : String(cause));
+      return failed(failureText(cause));
     }
   }
 }

@@ -7,15 +7,11 @@
  * throws or awaits in an argument therefore leaves none.
  *
  * Rule: a transaction is not sent if a branch that forks from its path has a loose end, and has never been committed.
- * The exception is a later branch that looks like an alternative, so that a program can build several and then commit
- * them in order.
  */
 export class TxnStep {
   readonly #method: string;
   readonly #parent: TxnStep | undefined;
   readonly #root: TxnStep;
-  readonly #ordinal: number;
-  #childCount = 0;
   /** Whether this step or a descendant has been committed or nested. */
   #isUsed = false;
   /** Only the root has them. */
@@ -25,7 +21,6 @@ export class TxnStep {
     this.#method = method;
     this.#parent = parent;
     this.#root = parent === undefined ? this : parent.#root;
-    this.#ordinal = parent === undefined ? 0 : parent.#childCount++;
   }
 
   next(method: string): TxnStep {
@@ -53,21 +48,10 @@ export class TxnStep {
     if (!this.hasLooseEnds) return undefined;
     const ours = this.#path();
     for (const end of this.#root.#looseEnds ?? []) {
-      const theirs = end.#path();
-      const fork = theirs.findIndex((step, at) => step !== ours[at]);
-      const branch = theirs[fork];
-      if (branch === undefined || branch.#isUsed) continue;
-      if (!TxnStep.#isLaterAlternative(theirs.slice(fork), ours.slice(fork))) return branch.#method;
+      const branch = end.#path().find((step, at) => step !== ours[at]);
+      if (branch !== undefined && !branch.#isUsed) return branch.#method;
     }
     return undefined;
-  }
-
-  /** A branch without a `then` is a late addition to ours, unless ours has none either and begins in the same way. */
-  static #isLaterAlternative(theirs: readonly TxnStep[], ours: readonly TxnStep[]): boolean {
-    const [[their], [our]] = [theirs, ours];
-    if (their === undefined || our === undefined || their.#ordinal < our.#ordinal) return false;
-    const hasThen = (steps: readonly TxnStep[]) => steps.some((step) => step.#method === 'then');
-    return hasThen(theirs) || (!hasThen(ours) && their.#method === our.#method);
   }
 
   /** Returns the steps from the root to this one. */

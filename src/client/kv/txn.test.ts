@@ -46,7 +46,8 @@ test('branches of a shared start stay apart, and can be committed again', async 
   const { etcd, keys, put, never } = setUp('shared');
   const start = etcd.txn().if(etcd.at('absent').version.equals(0));
   const [failing, first] = [start.if(never).then(put('never')), start.then(put('a'))];
-  for (const txn of [failing, first, failing, first]) equal((await txn.commit()).succeeded, txn === first);
+  await Promise.all([failing.commit(), first.commit()]);
+  for (const txn of [failing, first]) equal((await txn.commit()).succeeded, txn === first);
   const [second, third] = [start.then(put('b')), start.then(put('c'))];
   await Promise.all([third.commit(), second.commit()]);
   const [fourth, fifth] = [start.then(put('d')), start.then(put('e'))];
@@ -81,15 +82,20 @@ test('a chain that fails or waits halfway does not affect the others from its st
   deepEqual(await keys(), ['a', 'b', 'c']);
 });
 
-test('a condition or an else that is added too late makes the commit throw', async () => {
+test('a step that is added too late makes the commit throw', async () => {
   const { etcd, keys, put, never } = setUp('late');
-  for (const late of [(txn: Txn) => txn.if(never), (txn: Txn) => txn.else(put('b'))]) {
+  for (const late of [
+    (txn: Txn) => txn.if(never),
+    (txn: Txn) => txn.else(put('b')),
+    (txn: Txn) => txn.then(put('b')),
+    (txn: Txn) => txn.if().then(put('b')),
+  ]) {
     const txn = etcd.txn();
     const write = txn.if().then(put('a'));
     late(txn);
-    await rejects(write.commit(), /the result of (if|else)\(\) was not used/);
+    await rejects(write.commit(), /the result of (if|then|else)\(\) was not used/);
   }
   const start = etcd.txn().then(put('c'));
-  for (const txn of [start.if(never), start.if()]) await txn.commit();
+  for (const conditions of [[never], []]) await start.if(...conditions).commit();
   deepEqual(await keys(), ['c']);
 });

@@ -32,8 +32,8 @@ export type TxnResult<Then extends Operations, Else extends Operations> =
  *       .commit();
  *
  * `if`, `then` and `else` each return a new transaction, so several transactions can share a start. Keep the result,
- * as in `txn = txn.if(condition)`: `commit` throws a `TypeError` if an earlier step from the same start was never used,
- * or a later `if` or `else`. So commit transactions that share a start in the order in which you built them, or all at once.
+ * as in `txn = txn.if(condition)`: `commit` throws a `TypeError` while another step from the same start is unused. So
+ * build each of those transactions just before you commit it, or commit them all at once.
  *
  * A transaction can be nested as an operation of another.
  */

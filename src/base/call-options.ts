@@ -2,60 +2,57 @@
  * The rule for options, in the client and in all recipes: an option that would change a call's result takes effect or
  * throws a `TypeError`.
  *
- * Each call lists the options that it takes, and those that it would seem to obey but does not. The misspellings and
- * other names of both kinds throw too. All other properties are accepted, because programs pass one object to several
- * calls: `lease` means nothing to a read, so a read ignores it.
+ * A name that no call takes always throws. A call also rejects the options of other calls that it would seem to obey.
+ * It accepts the rest, because programs pass one object to several calls: `lease` means nothing to a read.
  */
-import { type OptionRules, optionsChecker } from './option-checks.js';
+import { optionsChecker } from './option-checks.js';
 
-/** What other libraries and earlier releases call our options. */
-export const otherNames = {
-  signal: ['abortSignal'],
-  timeoutMs: ['timeout', 'timeoutSeconds'],
-  ttlSeconds: ['ttl', 'ttlMs', 'ttlSec', 'ttlSecs', 'expire', 'expires', 'expireIn', 'expiresIn', 'expiresAt'],
-  lease: ['leaseId'],
-  ignoreLease: ['keepLease', 'keepTtl'],
-  ignoreValue: ['keepValue'],
-  previous: ['prevKv'],
-  ifAbsent: ['ifNotExists', 'ifExists', 'ifUnchanged', 'ifMatch', 'nx', 'prevExist', 'prevValue', 'prevIndex'],
-  revision: ['rev', 'startRevision', 'fromRevision'],
-  sortBy: ['sort', 'sortTarget', 'orderBy'],
-  order: ['sortOrder', 'reverse', 'descending'],
-  rangeEnd: ['to', 'end'],
-  isLearner: ['learner', 'asLearner'],
-  namespace: ['keyPrefix'],
-  auth: ['username', 'password', 'credentials'],
-  tls: ['ssl', 'ca', 'cacert', 'cert'],
-  prefix: ['rivals'],
-  delayMs: ['delay', 'delaySeconds'],
-  timeZone: ['tz'],
-  retentionSeconds: ['retention', 'retentionMs', 'keepSeconds'],
-  name: ['as'],
-  id: ['jobId'],
-  concurrency: ['slots'],
-  maxAttempts: ['attempts', 'attemptsMax', 'retries', 'maxRetries'],
-  retryIf: ['triesNext'],
-};
+/** The options of all calls, except those that only `connect` takes. */
+const optionNames = [
+  ...(['signal', 'timeoutMs', 'endpoint', 'requireLeader', 'token', 'headers'] as const),
+  // Reads and watches
+  ...(['revision', 'serializable', 'keysOnly', 'limit', 'sortBy', 'order', 'only', 'keepLastGood'] as const),
+  ...(['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision', 'waitsForQuota'] as const),
+  // Writes
+  ...(['ttlSeconds', 'lease', 'ignoreLease', 'ignoreValue', 'previous', 'isolation', 'indexes'] as const),
+  // Leases, locks and administration
+  ...(['id', 'keys', 'key', 'prefix', 'filter', 'vacancies', 'isLearner', 'allowStale', 'physical'] as const),
+  // Queues and tasks
+  ...(['schema', 'json', 'startsWhen', 'delayMs', 'priority', 'concurrency', 'attempts', 'backoff'] as const),
+  ...(['maxAttempts', 'name', 'onProgress', 'retentionSeconds'] as const),
+  // Other recipes
+  ...(['after', 'intervalMs', 'timeZone', 'missed', 'everySeconds', 'metadata', 'balance'] as const),
+  ...(['except', 'retryIf'] as const),
+];
 
-/**
- * Returns the check for one call. `takes` lists its options besides `signal` and `timeoutMs`. `rejects` maps a piece of
- * advice to the options that the call must not ignore.
- */
-export function checkerFor(callName: string, takes: readonly string[], rejects: OptionRules['rejects'] = {}) {
-  const limits = ['signal', 'timeoutMs'].filter((name) => !Object.values(rejects).flat().includes(name));
-  return optionsChecker(callName, { takes: [...takes, ...limits], rejects, otherNames });
+export type OptionName = (typeof optionNames)[number];
+
+/** Maps a piece of advice to the options that a call must not ignore. */
+type Rejections = Readonly<Record<string, readonly OptionName[]>>;
+
+/** Returns the check for one call. `takes` lists its options besides `signal` and `timeoutMs`. */
+export function checkerFor(callName: string, takes: readonly OptionName[], rejects: Rejections = {}) {
+  const limits = (['signal', 'timeoutMs'] as const).filter((name) => !Object.values(rejects).flat().includes(name));
+  return optionsChecker(callName, { takes: [...takes, ...limits], rejects, tolerates: optionNames });
 }
 
 /** For calls that run a handler many times, and would seem to limit each run. */
-export const noTimeout = { 'limit the time of a run in your function': ['timeoutMs'] };
+export const noTimeout: Rejections = { 'limit the time of a run in your function': ['timeoutMs'] };
 
-export const leaseOptions = ['ttlSeconds', 'lease', 'ignoreLease'];
+export const leaseOptions = ['ttlSeconds', 'lease', 'ignoreLease'] as const;
 
 /** For calls that share streams or leases with other calls, and so cannot act as another user. */
-export const noToken = { 'it uses the credentials of its client, so connect with this token': ['token'] };
+export const noToken: Rejections = { 'it uses the credentials of its client, so connect with this token': ['token'] };
 
 /** For calls that take only `Limits`. */
 export const checkLimits = checkerFor('this call', [], noToken);
 
 /** For calls that take only `CallOptions`. */
 export const checkCallOptions = checkerFor('this call', []);
+
+/** For calls that only return an object whose methods take the options. */
+export const checkNoOptions = optionsChecker('this call', {
+  takes: [],
+  rejects: { 'pass it to the methods of the result': [...leaseOptions, 'schema'] },
+  tolerates: optionNames,
+});

@@ -1,41 +1,40 @@
 /** Validates options at run time, because JavaScript callers have no compiler to catch typos. */
 
 export interface OptionRules {
-  /** The options of the call. Their misspellings and other names are rejected. */
+  /** The options of the call. */
   readonly takes: readonly string[];
-  /** Maps a piece of advice to the options that the call lacks, and must not ignore under any name. */
-  readonly rejects: Readonly<Record<string, readonly string[]>>;
-  /** Maps an option to its other names. */
-  readonly otherNames: Readonly<Record<string, readonly string[]>>;
+  /** Maps a piece of advice to the options that the call lacks, and must not ignore. */
+  readonly rejects?: Readonly<Record<string, readonly string[]>>;
+  /** Names that the call ignores, unless it rejects them. Any other name is an error. */
+  readonly tolerates?: readonly string[];
 }
 
-const adviceCacheSizeMax = 256;
-
-/** Returns a validator that throws a `TypeError`, naming `callName`, for a misspelled or unsupported option. */
+/** Returns a validator that throws a `TypeError`, naming `callName`, for an unknown or unsupported option. */
 export function optionsChecker(callName: string, rules: OptionRules): (options: object) => void {
-  const adviceCache = new Map<string, string>();
+  const { takes, rejects = {}, tolerates = [] } = rules;
+  const rejected = Object.values(rejects).flat();
+  const accepted = new Set([...takes, ...tolerates.filter((name) => !rejected.includes(name))]);
   return (options) => {
     if (typeof options !== 'object')
       throw new TypeError(`the options of ${callName} must be an object, not a ${typeof options}`);
     if (options instanceof AbortSignal) throw new TypeError(`${callName} takes options: pass the signal as { signal }`);
-    for (const name in options) {
-      const advice = adviceCache.get(name) ?? adviceFor(name, rules);
-      if (advice !== '' && (options as Record<string, unknown>)[name] !== undefined)
-        throw new TypeError(`${callName} has no option '${name}': ${advice}`);
-      if (adviceCache.size < adviceCacheSizeMax) adviceCache.set(name, advice);
-    }
+    for (const name in options)
+      if (!accepted.has(name) && (options as Record<string, unknown>)[name] !== undefined)
+        throw new TypeError(`${callName} has no option '${name}': ${adviceFor(name, rules)}`);
   };
 }
 
-/** Returns the advice for a misspelled or unsupported option, or '' for a name that is accepted. */
-function adviceFor(name: string, { takes, rejects, otherNames }: OptionRules): string {
-  if (takes.includes(name)) return '';
-  const typed = normalize(name);
-  const isNameOf = (option: string) => [option, ...(otherNames[option] ?? [])].map(normalize).includes(typed);
-  const advice = Object.entries(rejects).find(([, options]) => options.some(isNameOf))?.[0];
-  const meant = takes.find((option) => isNameOf(option) || isTypoOf(typed, normalize(option)));
-  return advice ?? (meant === undefined ? '' : `did you mean '${meant}'?`);
+function adviceFor(name: string, { takes, rejects = {} }: OptionRules): string {
+  const advice = Object.entries(rejects).find(([, options]) => options.includes(name))?.[0];
+  if (advice !== undefined) return advice;
+  const meant = takes.find((option) => resembles(normalize(name), normalize(option)));
+  return meant === undefined ? `it takes ${takes.join(', ') || 'none'}` : `did you mean '${meant}'?`;
 }
+
+/** True if one name contains the other, as with `ttl` and `ttlSeconds`, or they differ by a typo. */
+const resembles = (typed: string, expected: string): boolean =>
+  (Math.min(typed.length, expected.length) >= 3 && (typed.includes(expected) || expected.includes(typed))) ||
+  isTypoOf(typed, expected);
 
 const normalize = (name: string) => name.toLowerCase().replaceAll(/[-_]/g, '');
 

@@ -1,11 +1,12 @@
 /** Opens a client. */
 
+import type { TlsSettings } from '../net/tls/tls-settings.js';
 import { Channel } from './channel/channel.js';
 import { type AuthCredentials, checkCredentials } from './channel/credentials.js';
 import type { ChannelOptions, ClientChannelOptions } from './channel/options.js';
 import { Etcd, type EtcdOptions } from './etcd.js';
 import { logEvents, loggerOf } from './log.js';
-import { checkConnectOptions } from './mistyped-options.js';
+import { checkConnectOptions, checkSrvOptions, checkTlsOptions } from './mistyped-options.js';
 
 /** The URLs of one or more members, or a domain whose SRV records list them. */
 export type Endpoints = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
@@ -40,12 +41,22 @@ export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptio
   checkConnectOptions(options);
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const source = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
+  if (source === endpoints) checkSrvOptions(source);
   const log = options.log && loggerOf(options.log);
-  const tls = options.tls ?? (options.serverName === undefined ? undefined : {});
+  const tls = checkedTls(options.tls) ?? (options.serverName === undefined ? undefined : {});
   const security = { tls, requiresTls: tls !== undefined };
   const channel = new Channel({ ...options, ...security, ...credentials, ...source, detectsHistoryReset: true });
   if (log) logEvents(channel.monitor, log);
   return new Etcd(channel, options);
+}
+
+function checkedTls(tls: ConnectOptions['tls']): ConnectOptions['tls'] {
+  const checked = (settings: TlsSettings) => {
+    // `tls: true` enables TLS with its defaults.
+    if (typeof settings === 'object') checkTlsOptions(settings);
+    return settings;
+  };
+  return typeof tls === 'function' ? async () => checked(await tls()) : tls && checked(tls);
 }
 
 function credentialsOf(auth: NonNullable<ConnectOptions['auth']>): ChannelOptions {

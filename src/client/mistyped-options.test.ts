@@ -2,7 +2,7 @@
 import { doesNotThrow, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { connect, Etcd } from './index.js';
-import { checkConnectOptions, checkDeleteOptions, checkLockOptions, checkPutOptions } from './mistyped-options.js';
+import { checkDeleteOptions, checkLockOptions, checkPutOptions } from './mistyped-options.js';
 
 const unexpected = (): never => {
   throw new Error('a request was sent');
@@ -43,9 +43,16 @@ test('ttlSeconds must be positive, and excludes another lease', async () => {
 });
 
 test('one object of options can serve several calls', () => {
-  const shared = { timeoutMs: 1, signal: undefined, lease: 1n, previous: true, ttlSeconds: 1, label: 'x', user: 'ada' };
-  for (const check of [checkPutOptions, checkDeleteOptions, checkLockOptions, checkConnectOptions])
-    doesNotThrow(() => check(shared));
+  const shared = { timeoutMs: 1, signal: undefined, lease: 1n, previous: true, ttlSeconds: 1, label: undefined };
+  for (const check of [checkPutOptions, checkDeleteOptions, checkLockOptions]) doesNotThrow(() => check(shared));
+});
+
+test('connect takes only its own options, and no other call takes them', async () => {
+  for (const name of ['prefix', 'timeoutMs', 'ttlSeconds', 'user', 'hosts'])
+    throws(() => connect('127.0.0.1:1', untyped({ [name]: 'a' })), new RegExp(`connect has no option '${name}'`));
+  throws(() => connect(untyped({ srv: 'example.org', namespace: 'a/' })), /no option 'namespace'/);
+  throws(() => connect('127.0.0.1:1', untyped({ tls: { caFile: 'a' } })), /tls has no option 'caFile'/);
+  await rejects(etcd.put('a', '', untyped({ namespace: 'a/' })), /put has no option 'namespace': it takes ttlSeconds/);
 });
 
 test('an unknown order, sort target or kind of change is refused', async () => {

@@ -1,23 +1,25 @@
 /** What each call of the client takes and rejects, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions, noToken, otherNames } from '../base/call-options.js';
+import { checkerFor, leaseOptions, noToken } from '../base/call-options.js';
 import { optionsChecker } from '../base/option-checks.js';
+import type { TlsSettings } from '../net/tls/tls-settings.js';
+import type { ConnectOptions } from './connect.js';
 
-const conditions = ['ifAbsent', 'revision', 'modRevision'];
-const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'];
-const readOptions = ['revision', 'serializable', 'keysOnly', 'limit', 'sortBy', 'order'];
-const putOptions = [...leaseOptions, 'ignoreValue', 'previous'];
+const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const;
+const readOptions = ['revision', 'serializable', 'keysOnly', 'limit', 'sortBy', 'order'] as const;
+const putOptions = [...leaseOptions, 'ignoreValue', 'previous'] as const;
+const conditions = ['revision'] as const;
 
-const noRange = { 'pass a range instead of the key': ['rangeEnd', 'recursive'] };
-const noOffset = { 'start the range at a later key': ['offset'] };
-const noConditions = { 'use create, replace or a transaction for conditional writes': conditions };
-
-export const checkReadOptions = checkerFor('a read', [...readOptions, ...filters], { ...noRange, ...noOffset });
+export const checkReadOptions = checkerFor('a read', [...readOptions, ...filters], {
+  'start the range at a later key': ['after'],
+});
 
 export const checkRangeOptions = checkerFor('range', [], { 'leave the loop, or use list': ['limit'] });
 
 export const checkCountOptions = checkerFor('count', ['revision'], { 'it counts the whole range': filters });
 
-export const checkPutOptions = checkerFor('put', putOptions, noConditions);
+export const checkPutOptions = checkerFor('put', putOptions, {
+  'use create, replace or a transaction for conditional writes': conditions,
+});
 
 export const checkUpdateOptions = checkerFor('update, create or replace', [...leaseOptions, 'previous'], {
   'it has its own condition, so use a transaction for others': conditions,
@@ -30,13 +32,11 @@ export const checkAttachOptions = checkerFor('attach', ['previous'], {
 });
 
 export const checkDeleteOptions = checkerFor('delete', ['previous'], {
-  'it deletes the whole range': ['limit', 'dryRun', 'rangeEnd', 'recursive', ...filters],
+  'it deletes the whole range': ['limit', ...filters],
   'use a transaction for conditional writes': conditions,
 });
 
-export const checkCommitOptions = checkerFor('commit', [...putOptions, 'revision'], {
-  'add a condition with if': ['ifAbsent', 'modRevision'],
-});
+export const checkCommitOptions = checkerFor('commit', [...putOptions, 'revision']);
 
 export const checkStmOptions = checkerFor('stm', ['isolation', ...leaseOptions], {
   'it reads the latest revision, and writes only if that is unchanged': conditions,
@@ -49,25 +49,22 @@ export const checkStmPutOptions = checkerFor('stm.put', leaseOptions, {
 export const checkStmGetOptions = checkerFor('stm.get', [], { 'it reads at the revision of the stm': ['revision'] });
 
 export const checkWatchOptions = checkerFor('watch', ['revision', 'only', 'previous'], {
-  'filter the changes in your loop': filters,
-  "use 'only'": ['noPut', 'noDelete', 'filters'],
-  ...noRange,
+  'filter the changes in your loop': [...filters, 'filter'],
   ...noToken,
 });
 
 export const checkFollowOptions = checkerFor('follow or mirror', ['keepLastGood'], {
   'it delivers the whole range as it is now, so use list or watch': [
-    ...['revision', 'only', 'previous', 'limit', 'keysOnly'],
+    ...(['revision', 'only', 'previous', 'limit', 'keysOnly'] as const),
     ...filters,
   ],
   'use a collection': ['schema'],
-  ...noRange,
   ...noToken,
 });
 
 export const checkCollectionOptions = checkerFor('collection', ['indexes'], {
   'pass it to each write': leaseOptions,
-  'set it in an index, as in { by, unique: true }': ['unique'],
+  'pass it as the second argument': ['schema'],
 });
 
 export const checkGrantOptions = checkerFor('a lease', ['id']);
@@ -83,10 +80,29 @@ export const checkObserveOptions = checkerFor('observe', ['vacancies'], {
 
 export const checkMemberOptions = checkerFor('cluster.add', ['isLearner']);
 
+export const checkRetryOptions = checkerFor('retry', [], {
+  'it retries every transient error until its timeout': ['attempts', 'maxAttempts', 'backoff', 'retryIf'],
+});
+
 export const checkConnectOptions = optionsChecker('connect', {
-  takes: ['namespace', 'auth', 'tls', 'serverName', 'ordered', 'interceptors', 'requestTimeoutMs', 'dialTimeoutMs'],
-  rejects: { "pass it as 'auth: { token }'": ['token'] },
-  otherNames,
+  takes: [
+    ...(['namespace', 'auth', 'tls', 'serverName', 'ordered', 'interceptors', 'headers', 'log'] as const),
+    ...(['srvName', 'dns', 'prefer', 'order', 'syncIntervalMs'] as const),
+    ...(['requestTimeoutMs', 'dialTimeoutMs', 'keepaliveTimeMs', 'keepaliveTimeoutMs'] as const),
+  ] satisfies (keyof ConnectOptions)[],
+  rejects: {
+    "pass it in 'auth'": ['token', 'user', 'password'],
+    "did you mean 'namespace'?": ['prefix'],
+  },
+});
+
+export const checkSrvOptions = optionsChecker('the first argument of connect', { takes: ['srv'] });
+
+export const checkTlsOptions = optionsChecker('tls', {
+  takes: [
+    ...(['ca', 'cert', 'key', 'isSelfSigned', 'crl', 'cipherSuites', 'minVersion', 'maxVersion'] as const),
+    ...(['clientCert', 'clientKey', 'requestCert', 'allowedCommonNames', 'allowedHosts', 'skipAddressCheck'] as const),
+  ] satisfies (keyof TlsSettings)[],
 });
 
 /**

@@ -1,4 +1,5 @@
 /** A key prefix with the full API: reads, writes, watches, leases, locks and elections. */
+import { checkNoOptions } from '../base/call-options.js';
 import type { CallOptions } from './caller.js';
 import type { ClientEvents, ClientListener, ConnectionState, Monitor } from './channel/monitor.js';
 import { channelDefaults } from './channel/options.js';
@@ -23,7 +24,9 @@ import { checkCollectionOptions } from './mistyped-options.js';
  */
 export class Namespace extends Collection {
   /** Returns a view that adds `prefix` to every key: `etcd.namespace('app/').get('x')` reads `app/x`. */
-  namespace(prefix: Key): Namespace {
+  namespace(prefix: Key): Namespace;
+  namespace(prefix: Key, unexpected: object = {}): Namespace {
+    checkNoOptions(unexpected);
     return new Namespace(this.parts, this.space.inner(prefix, this.space.codec));
   }
 
@@ -76,7 +79,9 @@ export class Namespace extends Collection {
   }
 
   /** Starts a transaction: `etcd.txn().if(...).then(...).else(...).commit()`. */
-  txn(): Txn {
+  txn(): Txn;
+  txn(unexpected: object = {}): Txn {
+    checkNoOptions(unexpected);
     return new Txn(this.parts.caller, [], [], []);
   }
 
@@ -132,7 +137,9 @@ export class Namespace extends Collection {
   }
 
   /** Returns the election with this name, to campaign in or to observe. */
-  election(name: string): Election {
+  election(name: string): Election;
+  election(name: string, unexpected: object = {}): Election {
+    checkNoOptions(unexpected);
     return new Election(this, name);
   }
 

@@ -1,12 +1,12 @@
 /** Retries operations that fail with transient errors. Single calls are retried in `channel/`. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { checkCallOptions } from '../base/call-options.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { abortable } from './abortable.js';
 import { backoffMs } from './channel/backoff.js';
 import { EtcdError, isTooLarge } from './errors.js';
 import { listenForAbort } from './listen-for-abort.js';
+import { checkRetryOptions } from './mistyped-options.js';
 import { explainTimeout, type Limits, limitsOf, signalOf } from './time-limit.js';
 
 /** Retry backoff. The first retry after a success is immediate, and later delays grow. */
@@ -56,7 +56,7 @@ export async function retry<Result>(
   limits?: AbortSignal | Limits,
 ): Promise<Result> {
   const options = limitsOf(limits);
-  checkCallOptions(options);
+  checkRetryOptions(options);
   const signal = signalOf(options);
   const backoff = new Backoff();
   let lastError: unknown;

@@ -1,5 +1,5 @@
 /** Barriers: while one client holds a barrier, the others wait. */
-import { checkLimits } from '../base/call-options.js';
+import { checkLimits, checkNoOptions } from '../base/call-options.js';
 import {
   type CallOptions,
   EtcdError,
@@ -40,7 +40,9 @@ export interface Barrier {
  *
  * It is compatible with Go clients that use `recipe.NewBarrier` with the same name.
  */
-export function barrier(etcd: Namespace, name: string): Barrier {
+export function barrier(etcd: Namespace, name: string): Barrier;
+export function barrier(etcd: Namespace, name: string, unexpected: object = {}): Barrier {
+  checkNoOptions(unexpected);
   checkedName(name, 'the name of a barrier');
   const description = `barrier '${name}'`;
   const wait = async (signal: AbortSignal | undefined) => {

@@ -1,7 +1,7 @@
 /** Double barriers: a group starts together and finishes together. */
 
 import { randomUUID } from 'node:crypto';
-import { checkLimits } from '../base/call-options.js';
+import { checkLimits, checkNoOptions } from '../base/call-options.js';
 import { childOf } from '../base/keys/lock-keys.js';
 import { anySignal } from '../base/timers/any-signal.js';
 import {
@@ -189,7 +189,9 @@ class Group {
  *
  * It is compatible with Go clients that use `recipe.NewDoubleBarrier` with the same name and size.
  */
-export function doubleBarrier(etcd: Namespace, name: string, size: number): DoubleBarrier {
+export function doubleBarrier(etcd: Namespace, name: string, size: number): DoubleBarrier;
+export function doubleBarrier(etcd: Namespace, name: string, size: number, unexpected: object = {}): DoubleBarrier {
+  checkNoOptions(unexpected);
   checkedName(name, 'the name of a double barrier');
   if (!Number.isInteger(size) || size < 1)
     throw new RangeError(`double barrier '${name}': the size must be a whole number of at least 1, not ${size}`);

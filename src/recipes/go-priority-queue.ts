@@ -5,6 +5,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
+import { checkNoOptions } from '../base/call-options.js';
 import {
   EtcdError,
   type Limits,
@@ -35,7 +36,9 @@ const priorityMax = 65_535;
  *
  *     await goPriorityQueue(etcd, 'jobs').add('42.png', 5);
  */
-export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue {
+export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue;
+export function goPriorityQueue(etcd: Namespace, name: string, unexpected: object = {}): GoPriorityQueue {
+  checkNoOptions(unexpected);
   checkedName(name, 'the name of a priority queue');
   const what = `priority queue '${name}'`;
   return {

@@ -4,7 +4,7 @@
  */
 
 import { randomInt, randomUUID } from 'node:crypto';
-import { checkerFor, noToken } from '../base/call-options.js';
+import { checkerFor, checkNoOptions, noToken } from '../base/call-options.js';
 import { childOf } from '../base/keys/lock-keys.js';
 import { anySignal } from '../base/timers/any-signal.js';
 import { preciseWallClock } from '../base/timers/wall-clock.js';
@@ -56,7 +56,9 @@ const removalMsMax = 1000;
  *
  *     await goQueue(etcd, 'jobs').add('42.png');
  */
-export function goQueue(etcd: Namespace, name: string): GoQueue {
+export function goQueue(etcd: Namespace, name: string): GoQueue;
+export function goQueue(etcd: Namespace, name: string, unexpected: object = {}): GoQueue {
+  checkNoOptions(unexpected);
   checkedName(name, 'the name of a queue');
   const what = `queue '${name}'`;
   return {

@@ -2,6 +2,7 @@
 import { doesNotThrow, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Etcd } from '../client/index.js';
+import * as recipes from './index.js';
 import { queue, schedule, service, tasks, topic } from './index.js';
 
 const unexpected = (): never => {
@@ -28,10 +29,10 @@ test('a worker without a function does not begin, because it would fail every ta
 });
 
 test('topics, task pools and services reject the former names of their options', async () => {
-  await rejects(topic(etcd, 't').subscribe(untyped({ as: 'mailer' })), /no option 'as': did you mean 'name'/);
+  await rejects(topic(etcd, 't').subscribe(untyped({ as: 'mailer' })), /no option 'as': it takes name, /);
   for (const create of [topic<string>, tasks<string>])
     throws(() => create(etcd, 't', untyped({ keepSeconds: 5 })), /has no option 'keepSeconds'/);
-  for (const name of ['slots', 'attemptsMax'])
+  for (const name of ['slots', 'attemptsMax', 'attempts'])
     await rejects(tasks(etcd, 't').work(unexpected, untyped({ [name]: 2 })), /work has no option/);
   await rejects(tasks(etcd, 't').work(unexpected, untyped({ concurency: 2 })), /did you mean 'concurrency'/);
   using instances = service(etcd, 's').instances({ signal: AbortSignal.abort() });
@@ -40,7 +41,22 @@ test('topics, task pools and services reject the former names of their options',
 
 test('one object of options serves several calls', async () => {
   const signal = AbortSignal.abort(new Error('aborted'));
-  const options = { signal, ttlSeconds: 5, retentionSeconds: 60, name: 'a', concurrency: 2, metadata: 1, label: 'x' };
+  const options = { signal, ttlSeconds: 5, retentionSeconds: 60, name: 'a', concurrency: 2, metadata: 1 };
   doesNotThrow(() => tasks(etcd, 't', options));
   await rejects(topic(etcd, 't', options).subscribe(options), /aborted/);
+});
+
+test('a call without options rejects those that belong to its result, and unknown ones', () => {
+  const { barrier, counter, doubleBarrier, fleet, goPriorityQueue, goQueue, readWriteLock, semaphore } = recipes;
+  const calls: (readonly [(...args: never[]) => unknown, ...unknown[]])[] = [
+    ...[barrier, counter, fleet, goPriorityQueue, goQueue, readWriteLock, service].map(
+      (it) => [it, etcd, 'a'] as const,
+    ),
+    ...[doubleBarrier, semaphore].map((it) => [it, etcd, 'a', 2] as const),
+    ...[etcd.election, etcd.namespace].map((it) => [it, 'a'] as const),
+    [etcd.txn],
+  ];
+  for (const [call, ...args] of calls)
+    for (const name of ['ttlSeconds', 'EX'])
+      throws(() => Reflect.apply(call, etcd, [...args, { [name]: 5 }]), new RegExp(`no option '${name}'`), call.name);
 });

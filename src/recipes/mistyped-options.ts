@@ -1,9 +1,9 @@
 /** What each recipe takes and rejects, under the rule in `base/call-options.ts`. */
 import { checkerFor, leaseOptions, noTimeout, noToken } from '../base/call-options.js';
 
-const noOrder = { 'use a queue for delays and priorities': ['delayMs', 'priority'] };
-const ownLease = { 'it grants its own lease, so pass ttlSeconds': ['lease'] };
-const noSchema = { 'it does not validate values': ['schema'] };
+const noOrder = { 'use a queue for delays and priorities': ['delayMs', 'priority'] } as const;
+const ownLease = { 'it grants its own lease, so pass ttlSeconds': ['lease'] } as const;
+const noSchema = { 'it does not validate values': ['schema'] } as const;
 
 export const checkGoAddOptions = checkerFor('add', [], {
   'an item stays until it is taken': leaseOptions,
@@ -19,7 +19,7 @@ export const checkScheduleOptions = checkerFor('schedule', ['timeZone', 'missed'
 
 /** `ttlSeconds` would seem to set the retention. Beside `retentionSeconds`, it must be meant for another call. */
 function retentionChecker(callName: string) {
-  const takes = ['retentionSeconds', 'schema'];
+  const takes = ['retentionSeconds', 'schema'] as const;
   const check = checkerFor(callName, takes);
   const checkWithoutRetention = checkerFor(callName, takes, { "did you mean 'retentionSeconds'?": leaseOptions });
   return (options: { readonly retentionSeconds?: number | undefined }) =>
@@ -50,6 +50,7 @@ export const checkSubmitOptions = checkerFor('submit', ['id'], {
 
 export const checkWorkOptions = checkerFor('work', ['concurrency', 'name', 'maxAttempts', 'ttlSeconds'], {
   'a task whose handler throws is not retried, so use a queue': ['backoff'],
+  "did you mean 'maxAttempts'?": ['attempts'],
   ...ownLease,
   ...noToken,
 });
@@ -79,5 +80,7 @@ export const checkViewOptions = checkerFor('a view', ['balance'], {
 });
 
 export const checkUseOptions = checkerFor('use', ['retryIf'], {
-  'it tries each instance once, while retryIf allows it': ['maxAttempts', 'except'],
+  'it tries each instance once, while retryIf allows it': ['attempts', 'maxAttempts', 'except'],
 });
+
+export const checkPickOptions = checkerFor('pick', ['except'], { 'pass it to instances': ['balance'] });

@@ -4,6 +4,7 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import type { EventEmitter } from 'node:events';
 import { test } from 'node:test';
+import { checkCallOptions } from '../base/call-options.js';
 import * as client from '../client/index.js';
 import { startTestedClient } from '../host/fixtures/member.js';
 import * as recipes from './index.js';
@@ -182,16 +183,33 @@ async function ignoring(name: string, value: unknown, calls: readonly Signature[
   return found;
 }
 
-test('every call rejects a misnamed timeout', async () => {
+test('every call rejects a name that no call takes', async () => {
   ok(signatures.length > 100);
-  deepEqual(await ignoring('timeout', 5, signatures), []);
+  deepEqual(await ignoring('label', 5, signatures), []);
+});
+
+test('every option in the references is known to the other calls', () => {
+  const pages = ['client', 'recipes'].map((page) => generatedPages.get(`docs/reference/${page}-reference.md`) ?? '');
+  const sections = pages
+    .flatMap((page) => page.split(/^### /m))
+    .filter((it) => /^(?!Connect|Etcd)\w+Options?\n/.test(it));
+  const inline = pages.flatMap((page) => [...page.matchAll(/options\??: [^)\n]*?\{ readonly (\w+)/g)]);
+  const names = [...sections.flatMap((it) => [...it.matchAll(/^- `(\w+)/gm)]), ...inline].map(([, name = '']) => name);
+  ok(names.length > 60);
+  for (const name of names) checkCallOptions({ [name]: 1 });
 });
 
 /** These would seem to limit each run of their handler. */
 const withoutTimeout = /^(Queue\.work|schedule)$/;
 
-test('every call accepts common options and unrelated properties', async () => {
-  const shared = { signal: new AbortController().signal, timeoutMs: 60_000, lease: undefined, label: 'x', user: 'ada' };
+test('every call accepts common options, and those of unrelated calls', async () => {
+  const shared = {
+    signal: new AbortController().signal,
+    timeoutMs: 60_000,
+    lease: undefined,
+    label: undefined,
+    physical: true,
+  };
   const rejections = [];
   for (const call of signatures) {
     const rejection = await rejectionOf(

@@ -1,5 +1,7 @@
 /** Read-write locks: many readers, or one writer. */
+
 import { randomUUID } from 'node:crypto';
+import { checkNoOptions } from '../base/call-options.js';
 import { blockersOfReader, blockersOfWriter } from '../base/keys/lock-keys.js';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
@@ -20,7 +22,9 @@ export interface ReadWriteLock {
  *
  * It is compatible with Go clients that use `recipe.NewRWMutex` with the same name.
  */
-export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock {
+export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock;
+export function readWriteLock(etcd: Namespace, name: string, unexpected: object = {}): ReadWriteLock {
+  checkNoOptions(unexpected);
   checkedName(name, 'the name of a read-write lock');
   const take = async (kind: 'read' | 'write', prefix: string, options: LockOptions = {}) => {
     const filter = kind === 'read' ? blockersOfReader(name) : blockersOfWriter(name);

@@ -5,7 +5,9 @@
  * other waiter watches only the key before its own, which its owner rewrites on acquiring a permit. A release therefore
  * wakes only two waiters, however long the queue is.
  */
+
 import { randomUUID } from 'node:crypto';
+import { checkNoOptions } from '../base/call-options.js';
 import { blockersOfLock, permitValue } from '../base/keys/lock-keys.js';
 import {
   LockEndedError,
@@ -35,7 +37,9 @@ export interface Semaphore {
  *
  *     await using permit = await semaphore(etcd, 'crawlers', 5).acquire();
  */
-export function semaphore(etcd: Namespace, name: string, size: number): Semaphore {
+export function semaphore(etcd: Namespace, name: string, size: number): Semaphore;
+export function semaphore(etcd: Namespace, name: string, size: number, unexpected: object = {}): Semaphore {
+  checkNoOptions(unexpected);
   checkedName(name, 'the name of a semaphore');
   if (!Number.isInteger(size) || size < 1)
     throw new RangeError(`semaphore '${name}': the size must be a whole number of at least 1, not ${size}`);

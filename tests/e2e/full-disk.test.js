@@ -423,7 +423,7 @@ test('closing an embedded member that waits for space does not end its program',
   const record = (message) => lines.push(message);
   const log = { debug() {}, info: record, warn: record, error: record };
   const member = await embed({ dir: join(disk.path, 'data'), log });
-  const etcd = connect(member.clientUrl, { timeoutMs: 2000 });
+  const etcd = connect(member.clientUrl, { requestTimeoutMs: 2000 });
   defer(t, () => etcd.close());
   await etcd.put('kept', 'data');
   const stopFilling = keepFull(t, disk);

@@ -31,8 +31,8 @@ export interface CollectionOptions<Value, Name extends string> {
 
 const checkFindOptions = checkerFor('find', ['limit', 'revision'], {
   'it returns whole records in key order': [
-    ...['keysOnly', 'sortBy', 'order', 'offset'],
-    ...['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'],
+    ...(['keysOnly', 'sortBy', 'order'] as const),
+    ...(['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const),
   ],
 });
 const checkBuildOptions = checkerFor('buildIndexes', [], { 'it indexes all current records': ['revision', 'limit'] });

@@ -2,7 +2,7 @@
 import { checkOneOf } from '../../base/option-checks.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
-import { checkStmGetOptions, checkStmOptions, checkStmPutOptions } from '../mistyped-options.js';
+import { checkDeleteOptions, checkStmGetOptions, checkStmOptions, checkStmPutOptions } from '../mistyped-options.js';
 import { sharedDeadline } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { KeyRef, Operation } from './operation.js';
@@ -108,8 +108,10 @@ export class Stm {
     this.#writes.set(ref.id, { ...write, lease: lease ?? (detaches ? {} : undefined) });
   }
 
-  delete(ref: AnyRef): void {
+  delete(ref: AnyRef): void;
+  delete(ref: AnyRef, options: object = {}): void {
     checkIsKey(ref);
+    checkDeleteOptions(options);
     this.#writes.set(ref.id, { ref, operation: ref.delete(), value: undefined, lease: {} });
   }
 

@@ -295,5 +295,5 @@ test('a lease tells its locks apart by their full keys', async () => {
 });
 
 test('a queue does not ignore an option that says whom to exclude', () => {
-  throws(() => new WaitQueue(etcd, 'rw/a', { rivals: 'rw/' } as never), /did you mean 'prefix'/);
+  throws(() => new WaitQueue(etcd, 'rw/a', { rivals: 'rw/' } as never), /no option 'rivals': it takes key, prefix/);
 });

@@ -4,18 +4,15 @@ import { checkerFor, leaseOptions } from '../../base/call-options.js';
 export const checkCounterOptions = checkerFor('counter', [], { 'pass it to add': leaseOptions });
 
 export const checkCounterAddOptions = checkerFor('add', leaseOptions, {
-  'use update for conditional writes': ['ifAbsent', 'revision', 'modRevision', 'limit'],
+  'use update for conditional writes': ['revision', 'limit'],
   'subtract the amount from the result': ['previous'],
 });
 
 const expiresItself = { 'its key expires when it is idle': leaseOptions };
 
-export const checkRateLimiterOptions = checkerFor('rateLimiter', ['limit', 'intervalMs'], {
-  'limit is the largest burst': ['burst'],
-  ...expiresItself,
-});
+export const checkRateLimiterOptions = checkerFor('rateLimiter', ['limit', 'intervalMs'], expiresItself);
 
 export const checkAcquireOptions = checkerFor('acquire', [], {
-  'pass it as the first argument': ['cost'],
+  'pass it to rateLimiter': ['limit', 'intervalMs'],
   ...expiresItself,
 });

@@ -7,6 +7,7 @@
  * A report outlives its machine, so that missing machines remain visible.
  */
 
+import { checkNoOptions } from '../../base/call-options.js';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
 import { checkJoinOptions, checkViewOptions } from '../mistyped-options.js';
@@ -82,6 +83,8 @@ export class Fleet<State> {
  *     using view = machines.view();
  *     view.on('change', ({ id, isSilent }) => isSilent && console.log(`${id} is silent`));
  */
-export function fleet<State>(etcd: Namespace, name: string): Fleet<State> {
+export function fleet<State>(etcd: Namespace, name: string): Fleet<State>;
+export function fleet<State>(etcd: Namespace, name: string, unexpected: object = {}): Fleet<State> {
+  checkNoOptions(unexpected);
   return new Fleet(etcd, checkedName(name, 'the name of a fleet'));
 }

@@ -1,7 +1,7 @@
 /** What each call of a queue takes and rejects, under the rule in `base/call-options.ts`. */
 import { checkerFor, leaseOptions, noTimeout, noToken } from '../../base/call-options.js';
 
-const forWork = { "pass 'attempts' and 'backoff' to work": ['maxAttempts', 'backoff'] };
+const forWork = { "pass 'attempts' and 'backoff' to work": ['attempts', 'maxAttempts', 'backoff'] } as const;
 const noExpiry = { 'an item stays until it is done': leaseOptions };
 const notForAdditions = { ...noExpiry, ...forWork, ...noToken };
 
@@ -19,7 +19,7 @@ export const checkAddingOptions = checkerFor('adding', ['delayMs', 'priority', '
 
 /** Rejects the options of a commit that would seem to apply to an addition, unless `adding` got them too. */
 export function rejectMisplacedForAdding(given: object, options: object): void {
-  const lacked = ['delayMs', 'priority', 'id'].filter((name) => Reflect.get(given, name) === undefined);
+  const lacked = (['delayMs', 'priority', 'id'] as const).filter((name) => Reflect.get(given, name) === undefined);
   checkerFor('a transaction', [], { 'pass it to adding': lacked, ...noExpiry })(options);
 }
 
@@ -29,7 +29,7 @@ export const checkAddAllOptions = checkerFor('addAll', ['delayMs', 'priority'], 
 });
 
 export const checkTakeOptions = checkerFor('take or items', ['ttlSeconds', 'lease'], {
-  'use work for concurrency and limited retries': ['concurrency', 'maxAttempts', 'backoff'],
+  'use work for concurrency and limited retries': ['concurrency', 'attempts', 'maxAttempts', 'backoff'],
   ...noToken,
 });
 

@@ -1,6 +1,6 @@
 /** The instances of a service, as its callers see them. */
 import type { Change, Limits, Namespace } from '../../client/index.js';
-import { checkUseOptions } from '../mistyped-options.js';
+import { checkPickOptions, checkUseOptions } from '../mistyped-options.js';
 import { Roster, type RosterOptions } from '../presence/roster.js';
 import { type Balance, roundRobin } from './balance.js';
 import { type Instance, type LiveInstance, readInstance } from './instance.js';
@@ -51,7 +51,9 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
   }
 
   /** Picks an instance. Returns undefined if there is none. */
-  pick({ except }: PickOptions<Metadata> = {}): Instance<Metadata> | undefined {
+  pick(options: PickOptions<Metadata> = {}): Instance<Metadata> | undefined {
+    checkPickOptions(options);
+    const { except } = options;
     this.#list ??= [...this];
     return this.#balance(except?.size ? this.#list.filter((instance) => !except.has(instance)) : this.#list);
   }

@@ -1,5 +1,6 @@
 /** Service registration and discovery by name. */
 
+import { checkNoOptions } from '../../base/call-options.js';
 import type { Namespace } from '../../client/index.js';
 import { checkRegisterOptions, checkViewOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
@@ -59,6 +60,8 @@ export class Service<Metadata = unknown> {
  * Service names nest at slashes, as in etcd's Go client: instances of `payments/admin` are also instances of
  * `payments`.
  */
-export function service<Metadata = unknown>(etcd: Namespace, name: string): Service<Metadata> {
+export function service<Metadata = unknown>(etcd: Namespace, name: string): Service<Metadata>;
+export function service<Metadata = unknown>(etcd: Namespace, name: string, unexpected: object = {}): Service<Metadata> {
+  checkNoOptions(unexpected);
   return new Service(etcd, checkedName(name, 'the name of a service'));
 }

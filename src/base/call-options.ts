@@ -19,7 +19,7 @@ const optionNames = [
   ...(['id', 'keys', 'key', 'prefix', 'filter', 'vacancies', 'isLearner', 'allowStale', 'physical'] as const),
   // Queues and tasks
   ...(['schema', 'json', 'startsWhen', 'delayMs', 'priority', 'concurrency', 'attempts', 'backoff'] as const),
-  ...(['maxAttempts', 'name', 'onProgress', 'retentionSeconds'] as const),
+  ...(['timeLimitMs', 'maxAttempts', 'name', 'onProgress', 'retentionSeconds'] as const),
   // Other recipes
   ...(['after', 'intervalMs', 'timeZone', 'missed', 'everySeconds', 'metadata', 'balance'] as const),
   ...(['except', 'retryIf'] as const),

@@ -26,11 +26,18 @@ export { type LeaderCallback, type LeadingOptions, whileLeading } from './presen
 export type { Presence, PresenceEvents, PresenceOptions } from './presence/presence.js';
 export type { Roster, RosterEvents, RosterOptions } from './presence/roster.js';
 export type { FailedItem } from './queue/failed-item.js';
-export type { Item, ReleaseOptions } from './queue/item.js';
+export type { Item, PostponeOptions, ReleaseOptions } from './queue/item.js';
 export type { QueueCounts } from './queue/monitor.js';
 export { type AddOptions, type JsonQueueOptions, type Queue, type QueueOptions, queue } from './queue/queue.js';
-export type { ItemHandler, QueueWorker, QueueWorkerEvents, QueueWorkOptions } from './queue/queue-worker.js';
+export type {
+  FailedAttempt,
+  ItemHandler,
+  QueueWorker,
+  QueueWorkerEvents,
+  QueueWorkOptions,
+} from './queue/queue-worker.js';
 export type { StartCondition } from './queue/start-gate.js';
+export type { ItemState, StoredItem } from './queue/stored-item.js';
 export { type ReadWriteLock, readWriteLock } from './read-write-lock.js';
 export {
   type Schedule,

@@ -75,6 +75,10 @@ const subjects: Record<string, (etcd: client.Etcd) => unknown> = {
       .queue(etcd, 'q')
       .work(never)
       .on('error', () => {}),
+  Item: async (etcd) => {
+    await recipes.queue(etcd, 'q').add('');
+    return recipes.queue(etcd, 'q').take();
+  },
   FailedItem: async (etcd) => {
     const jobs = recipes.queue(etcd, 'q');
     await jobs.add('');
@@ -130,7 +134,11 @@ function argumentFor(name: string, { owner, method }: Signature, etcd: client.Et
   return name in others ? others[name] : 'a';
 }
 
-const required: Record<string, object> = { 'Namespace.collection': { indexes }, rateLimiter: rate };
+const required: Record<string, object> = {
+  'Namespace.collection': { indexes },
+  rateLimiter: rate,
+  'Item.postpone': { delayMs: 1 },
+};
 
 const nameOf = ({ owner, method }: Signature) => (method === undefined ? owner : `${owner}.${method}`);
 

@@ -7,9 +7,12 @@ import type { Pair } from '../../client/index.js';
 import { failureText } from '../failure-text.js';
 
 export interface AttemptRecord {
+  /** A postponement raises the key's version, but not this number. */
   readonly attempts: number;
   /** True if the last attempt ended with its worker's lease. */
   readonly isOrphaned?: boolean | undefined;
+  /** Set if the item was released with a delay. A look-up needs this to find its key. */
+  readonly dueMs?: number | undefined;
   /** Why and when the item has failed for good. */
   readonly error?: string;
   readonly failedMs?: number;

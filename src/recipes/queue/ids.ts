@@ -36,7 +36,7 @@ export class IdRecords {
   #isFree(key: string, record: Pair | undefined): Comparison[] {
     // The record may also have been deleted since, together with its item.
     const isNotNewer = this.#keys.at(key).modRevision.lessThan((record?.modRevision ?? 0) + 1);
-    return [isNotNewer, ...(record === undefined ? [] : this.#layout.isAbsent(this.#itemKeyIn(record)))];
+    return [isNotNewer, ...(record === undefined ? [] : this.#layout.isAbsent(this.itemKeyIn(record)))];
   }
 
   /** Gives the ID to the item that is added under `itemKey`. */
@@ -49,10 +49,11 @@ export class IdRecords {
   }
 
   isFor(record: Pair | undefined, itemKey: string): boolean {
-    return record !== undefined && this.#itemKeyIn(record) === itemKey;
+    return record !== undefined && this.itemKeyIn(record) === itemKey;
   }
 
-  #itemKeyIn(record: Pair): string {
+  /** Returns the key under which the item of a record was added. */
+  itemKeyIn(record: Pair): string {
     return this.#prefix + record.text();
   }
 
@@ -65,7 +66,7 @@ export class IdRecords {
     if (count <= ready + delayed + running + failed) return;
     const batch: Pair[] = [];
     for await (const record of this.#keys.range(records, { signal })) {
-      const isOwn = !record.key.includes('/', records.prefix.length) && this.#layout.isOwn(this.#itemKeyIn(record));
+      const isOwn = !record.key.includes('/', records.prefix.length) && this.#layout.isOwn(this.itemKeyIn(record));
       if (isOwn && batch.push(record) === sweepBatchSize) await this.#deleteStaleAmong(batch.splice(0), signal);
     }
     await this.#deleteStaleAmong(batch, signal);
@@ -84,7 +85,7 @@ export class IdRecords {
   /** Returns the records whose items seem to be gone. Most items are at their first key, so that takes one read. */
   async #withoutItems(records: readonly Pair[], signal: AbortSignal): Promise<Pair[]> {
     const options = { keysOnly: true, signal };
-    let rest = records.map((record) => ({ record, keys: this.#layout.keysOfItem(this.#itemKeyIn(record)) }));
+    let rest = records.map((record) => ({ record, keys: this.#layout.keysOfItem(this.itemKeyIn(record)) }));
     for (;;) {
       const searched = rest.filter(({ keys }) => keys.length > 0);
       if (searched.length === 0) return rest.map(({ record }) => record);

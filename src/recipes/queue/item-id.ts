@@ -18,3 +18,6 @@ export const encodedId = (id: string): string => id.replaceAll('%', '%25').repla
 /** Returns the ID in an item's name or key. */
 export const idOf = (item: string): string | undefined =>
   /\/\d{3}-[\da-f-]{36}\.([^/]+)$/.exec(item)?.[1]?.replaceAll('%2F', '/').replaceAll('%25', '%');
+
+/** Returns the random part of an item's name or key. */
+export const uuidOf = (item: string): string | undefined => /\/\d{3}-([^/.]+)[^/]*$/.exec(item)?.[1];

@@ -1,6 +1,7 @@
 /** An item that a worker has taken from a queue and holds exclusively. */
 import { type Bytes, text } from '../../base/bytes.js';
 import { checkLimits } from '../../base/call-options.js';
+import { timerMsMax } from '../../base/timers/timer-limit.js';
 import {
   abortable,
   type CallOptions,
@@ -18,7 +19,7 @@ import { markTimeoutAmbiguous } from '../error-context.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
 import { idOf } from './item-id.js';
-import { checkReleaseOptions } from './options.js';
+import { checkFailOptions, checkPostponeOptions, checkReleaseOptions } from './options.js';
 
 export interface Claim {
   readonly entry: WaitQueueEntry;
@@ -42,6 +43,19 @@ export type ItemOutcome =
 export interface ReleaseOptions extends CallOptions {
   /** How long to wait before the item is delivered again. Default: no delay. */
   readonly delayMs?: number | undefined;
+}
+
+/** Options for postponing an item. */
+export interface PostponeOptions extends Limits {
+  /** How long to wait before the item is delivered again. */
+  readonly delayMs: number;
+}
+
+export interface ItemContext<Value> {
+  readonly keys: Namespace;
+  readonly codec: Codec<never, Value>;
+  /** Decides what becomes of an item whose attempt has failed. With `isFinal`, it gets no other attempt. */
+  afterFailure(item: Item<unknown>, cause: unknown, isFinal?: boolean): ItemOutcome;
 }
 
 /**
@@ -77,8 +91,8 @@ class Settlement {
 }
 
 /**
- * An item that this worker has taken from a `Queue`. The worker holds it like a lock, until it calls `done` or
- * `release`.
+ * An item that this worker has taken from a `Queue`. The worker holds it like a lock, until it calls `done`,
+ * `fail`, `postpone` or `release`.
  */
 export class Item<Value = Uint8Array> extends LockHandle {
   /** The ID that the item was added with, if any. */
@@ -89,26 +103,68 @@ export class Item<Value = Uint8Array> extends LockHandle {
   readonly attempt: number;
   /** True if the previous attempt ended with its worker's lease. @internal */
   readonly wasOrphaned: boolean;
-  readonly #keys: Namespace;
-  readonly #codec: Codec<never, Value>;
+  readonly #context: ItemContext<Value>;
   readonly #settlement: Settlement;
   #value: { readonly decoded: Value } | undefined;
-  #isDoneUnconfirmed = false;
+  /** The call that has begun to settle the item, and has not seen the result yet. */
+  #unconfirmed: 'done' | 'fail' | 'postpone' | undefined;
+  #timeLimit: { readonly endMs: number; expire(): void } | undefined;
+  /** Resolves when the item has left its worker because of its time limit. */
+  #expiry: Promise<void> | undefined;
 
   constructor(
     { entry, pair, attempt, wasOrphaned }: Claim,
-    { keys, codec }: { readonly keys: Namespace; readonly codec: Codec<never, Value> },
+    context: ItemContext<Value>,
     settle: (outcome: ItemOutcome) => Promise<void>,
   ) {
-    const settlement = new Settlement(keys, entry, settle);
+    const settlement = new Settlement(context.keys, entry, settle);
     super({ entry, leave: (limits) => settlement.wait(limits) });
     this.id = idOf(pair.key);
     this.valueBytes = pair.valueBytes;
     this.attempt = attempt;
     this.wasOrphaned = wasOrphaned;
-    this.#keys = keys;
-    this.#codec = codec;
+    this.#context = context;
     this.#settlement = settlement;
+  }
+
+  /**
+   * Aborts when the item is settled or lost, or when its `timeLimitMs` has passed. The reason is a `LockEndedError`. The
+   * signal is up to date even if the event loop has been blocked.
+   */
+  override get signal(): AbortSignal {
+    this.#checkTimeLimit();
+    return super.signal;
+  }
+
+  #checkTimeLimit(): void {
+    if (this.#timeLimit !== undefined && performance.now() >= this.#timeLimit.endMs) this.#timeLimit.expire();
+  }
+
+  /** Waits for `run`, but for at most `limitMs`. If the item is still held then, its attempt fails. @internal */
+  async runWithin(limitMs: number, run: () => unknown): Promise<void> {
+    if (limitMs > timerMsMax) return void (await run());
+    let timer: NodeJS.Timeout | undefined;
+    const expired = new Promise<void>((resolve) => {
+      const expire = () => resolve(this.#expire(limitMs));
+      this.#timeLimit = { endMs: performance.now() + limitMs, expire };
+      timer = setTimeout(expire, limitMs);
+    });
+    try {
+      await Promise.race([run(), expired]);
+    } finally {
+      clearTimeout(timer);
+      this.#checkTimeLimit();
+      this.#timeLimit = undefined;
+    }
+  }
+
+  #expire(limitMs: number): void {
+    this.#timeLimit = undefined;
+    if (!this.isHeld) return;
+    const error = new DOMException(`the time limit of ${limitMs} ms has passed`, 'TimeoutError');
+    this.#settlement.outcome = this.#context.afterFailure(this, error);
+    this.lost(error.message, error);
+    this.#expiry = this.#settlement.wait().catch(() => {});
   }
 
   /**
@@ -118,7 +174,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
    * inside your loop and carry on.
    */
   get value(): Value {
-    this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
+    this.#value ??= { decoded: this.#context.codec.decode(this.valueBytes as Bytes) };
     return this.#value.decoded;
   }
 
@@ -134,7 +190,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
 
   /**
    * Marks the item as done and removes it permanently. Rejects with `LockEndedError` if this worker has lost the item,
-   * for example because its lease expired. Another worker then processes the item again.
+   * for example because its lease expired or its time limit has passed. Another worker then processes the item again.
    *
    * Any operations that you pass are applied in the same transaction, and only if the item was not lost. Their writes
    * to etcd therefore happen exactly once:
@@ -150,19 +206,50 @@ export class Item<Value = Uint8Array> extends LockHandle {
     const operations = limits === undefined ? also : also.slice(0, -1);
     if (!operations.every(isOperation)) throw new TypeError('done takes operations, such as etcd.at(key).put(value)');
     // Nest them even if the item is lost, or a transaction among them would count as an unused step of its start.
-    const txn = this.#keys.txn().then(...operations);
+    const txn = this.#context.keys.txn().then(...operations);
     if (limits !== undefined) {
       checkLimits(limits);
       txn.checkOptions(limits);
     }
-    if (this.#isDoneUnconfirmed) await this.#settlement.wait(limits);
+    await this.#finish('done', () => ({ also: operations }), limits);
+  }
+
+  /**
+   * Keeps the item as failed, with this error, however many attempts it has left. Use it for errors that a retry cannot
+   * fix. Like `done`, it rejects with `LockEndedError` if this worker has lost the item.
+   *
+   *     if (response.status === 404) return item.fail(new Error('no such address'));
+   */
+  async fail(error: unknown, limits: Limits = {}): Promise<void> {
+    checkFailOptions(limits);
+    if (error === undefined) throw new TypeError('fail takes the error to keep with the item');
+    await this.#finish('fail', () => this.#context.afterFailure(this, error, true), limits);
+  }
+
+  /**
+   * Returns the item to the queue after a delay, without using an attempt. It keeps its ID and its priority. Like
+   * `done`, it rejects with `LockEndedError` if this worker has lost the item.
+   *
+   *     if (response.status === 429) return item.postpone({ delayMs: 30_000 });
+   */
+  async postpone(options: PostponeOptions): Promise<void> {
+    if (typeof options !== 'object' || options === null) throw new TypeError('postpone takes { delayMs }');
+    checkPostponeOptions(options);
+    const { delayMs, ...limits } = options;
+    const dueMs = dueAfter(delayMs);
+    await this.#finish('postpone', () => ({ dueMs, isUncounted: true }), limits);
+  }
+
+  /** Settles an item that is still held. If the same call has timed out before, this only waits for its result. */
+  async #finish(call: 'done' | 'fail' | 'postpone', outcome: () => ItemOutcome, limits?: Limits): Promise<void> {
+    if (this.#unconfirmed === call) await this.#settlement.wait(limits);
     else {
       if (this.signal.aborted) throw this.signal.reason;
-      this.#settlement.outcome = { also: operations };
-      this.#isDoneUnconfirmed = true;
+      this.#settlement.outcome = outcome();
+      this.#unconfirmed = call;
       await super.release(limits);
     }
-    this.#isDoneUnconfirmed = false;
+    this.#unconfirmed = undefined;
   }
 
   /**
@@ -171,7 +258,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
    *
    *     await item.release({ delayMs: 60_000 });
    *
-   * Does nothing if the item is done, or this worker has lost it.
+   * This uses an attempt, unlike `postpone`. Does nothing if the item is settled, or this worker has lost it.
    */
   override async release({ delayMs, ...options }: ReleaseOptions = {}): Promise<void> {
     checkReleaseOptions(options);
@@ -182,6 +269,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   /** Settles the item, unless that has begun or the item is lost. Then it only waits for the result. @internal */
   async settle(outcome: ItemOutcome, options?: CallOptions): Promise<void> {
     if (!this.signal.aborted) this.#settlement.outcome = outcome;
+    if (this.#expiry !== undefined) return abortable(this.#expiry, timeoutSignalOf(this.#context.keys, options ?? {}));
     await super.release(options).catch((cause: unknown) => {
       if (!this.#settlement.isLost) throw cause;
     });

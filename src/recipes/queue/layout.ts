@@ -30,6 +30,7 @@ import {
 import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
 import { decodeRecord, encodeRecord } from './attempt-record.js';
+import { newClaimant } from './claimant.js';
 import { freeingId } from './id-handover.js';
 import { type Claim, type ItemOutcome, itemLostError } from './item.js';
 import { encodedId, idOf } from './item-id.js';
@@ -124,6 +125,11 @@ export class QueueLayout {
     return `${order}/${digits(index, 3)}-${randomUUID()}${id === undefined ? '' : `.${encodedId(id)}`}`;
   }
 
+  /** Returns the due time of a key in `later`, and undefined for any other key. */
+  dueMsOf(key: string): number | undefined {
+    return key.startsWith(this.later()) ? Number.parseInt(key.slice(this.later().length), 10) : undefined;
+  }
+
   /** Extracts the item's name from a key in any section. */
   itemNameOf(key: string): string {
     return key.split('/').slice(-3).join('/');
@@ -131,7 +137,7 @@ export class QueueLayout {
 
   /**
    * Returns keys of which at least one exists for as long as the item that was added under `key` does. An item reaches
-   * another key in `later` only by a release, which leaves its `attempts` key.
+   * another key in `later` only by a release or a postponement, which leave its `attempts` key.
    */
   keysOfItem(key: string): string[] {
     const item = this.itemNameOf(key);
@@ -155,11 +161,11 @@ export class QueueLayout {
     const item = this.itemNameOf(pair.key);
     const worker = this.#keys.at(this.worker(item));
     const attempts = this.attempts(item).get();
-    const id = randomUUID();
+    const claimant = newClaimant();
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
-      .then(attempts, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
+      .then(attempts, worker.put(claimant, { lease }), ...this.#move(pair, this.taken(item)))
       .else(attempts, worker.get());
     const done = await retryOverQuota(() => txn.commit({ signal }), signal).catch((cause: unknown) => {
       if (!isTooLarge(cause)) throw cause;
@@ -168,7 +174,7 @@ export class QueueLayout {
     if (done === undefined) return undefined;
     // An earlier attempt may have succeeded, and its response been lost.
     const found = done.succeeded ? undefined : done.results[1];
-    if (!done.succeeded && found?.text() !== id) return undefined;
+    if (!done.succeeded && found?.text() !== claimant) return undefined;
     const entry = new ItemEntry(this.#keys, this.worker(item), lease, found?.createRevision ?? done.revision);
     const record = decodeRecord(done.results[0]);
     return { entry, pair, attempt: record.attempts + 1, wasOrphaned: record.isOrphaned === true };
@@ -199,7 +205,7 @@ export class QueueLayout {
     if ('failure' in outcome) return [this.attempts(item).put(outcome.failure), putAt(this.failed(item))];
     if ('isUndelivered' in outcome) return [putAt(this.ready(item))];
     const { dueMs, isUncounted, isOrphaned } = outcome;
-    const record = encodeRecord({ attempts: isUncounted ? attempt - 1 : attempt, isOrphaned });
+    const record = encodeRecord({ attempts: isUncounted ? attempt - 1 : attempt, isOrphaned, dueMs });
     return [this.attempts(item).put(record), putAt(this.unclaimed(item, dueMs))];
   }
 

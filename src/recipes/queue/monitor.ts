@@ -26,7 +26,7 @@ export interface QueueCounts {
   readonly delayed: number;
   /** Items that a worker holds. */
   readonly running: number;
-  /** Items that have used their attempts. */
+  /** Items that have used their attempts, or that `Item.fail` has given up. */
   readonly failed: number;
 }
 
@@ -186,7 +186,6 @@ export class QueueMonitor {
   async #nextDue(signal: AbortSignal): Promise<number> {
     const options = { isOwn: this.#layout.isOwn, limit: 1, keysOnly: true, signal };
     const { pairs } = await firstOwnKeys(this.#keys, numericRange(this.#layout.later()), options);
-    const [dueMs] = pairs[0]?.key.slice(this.#layout.later().length).split('/') ?? [];
-    return dueMs === undefined ? Number.POSITIVE_INFINITY : Number(dueMs);
+    return this.#layout.dueMsOf(pairs[0]?.key ?? '') ?? Number.POSITIVE_INFINITY;
   }
 }

@@ -1,7 +1,9 @@
 /** What each call of a queue takes and rejects, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions, noTimeout, noToken } from '../../base/call-options.js';
+import { checkerFor, leaseOptions, noToken } from '../../base/call-options.js';
 
-const forWork = { "pass 'attempts' and 'backoff' to work": ['attempts', 'maxAttempts', 'backoff'] } as const;
+const forWork = {
+  'pass it to work, which runs the items': ['timeLimitMs', 'attempts', 'maxAttempts', 'backoff'],
+} as const;
 const noExpiry = { 'an item stays until it is done': leaseOptions };
 const notForAdditions = { ...noExpiry, ...forWork, ...noToken };
 
@@ -29,18 +31,32 @@ export const checkAddAllOptions = checkerFor('addAll', ['delayMs', 'priority'], 
 });
 
 export const checkTakeOptions = checkerFor('take or items', ['ttlSeconds', 'lease'], {
-  'use work for concurrency and limited retries': ['concurrency', 'attempts', 'maxAttempts', 'backoff'],
+  'use work for concurrency, limited retries and time limits': [
+    'timeLimitMs',
+    'concurrency',
+    'attempts',
+    'maxAttempts',
+    'backoff',
+  ],
   ...noToken,
 });
 
-export const checkWorkOptions = checkerFor('work', ['concurrency', 'attempts', 'backoff', 'ttlSeconds'], {
-  "did you mean 'attempts'?": ['maxAttempts'],
-  'it grants its own lease, so pass ttlSeconds': ['lease'],
-  ...noTimeout,
-  ...noToken,
-});
+export const checkWorkOptions = checkerFor(
+  'work',
+  ['concurrency', 'attempts', 'backoff', 'timeLimitMs', 'ttlSeconds'],
+  {
+    "did you mean 'attempts'?": ['maxAttempts'],
+    'it grants its own lease, so pass ttlSeconds': ['lease'],
+    "to limit each attempt, pass 'timeLimitMs'": ['timeoutMs'],
+    ...noToken,
+  },
+);
 
 export const checkCountsOptions = checkerFor('counts', [], { 'it shows the current state': ['revision'] });
+
+export const checkGetOptions = checkerFor('get', [], { 'it shows the current state': ['revision'] });
+
+export const checkCancelOptions = checkerFor('cancel', [], { 'it acts on the current state': ['revision'] });
 
 export const checkFailedOptions = checkerFor('failed', [], {
   'it shows the current state': ['revision'],
@@ -48,6 +64,13 @@ export const checkFailedOptions = checkerFor('failed', [], {
 });
 
 export const checkReleaseOptions = checkerFor('release', ['delayMs'], { 'an item keeps its priority': ['priority'] });
+
+export const checkPostponeOptions = checkerFor('postpone', ['delayMs'], {
+  'an item keeps its priority and its ID': ['priority', 'id'],
+  ...noToken,
+});
+
+export const checkFailOptions = checkerFor('fail', [], { 'the item is not retried': ['delayMs'], ...noToken });
 
 export const checkRetryOptions = checkerFor('retry', [], {
   'the item returns at once, with its priority': ['delayMs', 'priority'],

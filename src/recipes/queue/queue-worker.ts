@@ -2,6 +2,7 @@
 
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { inspect } from 'node:util';
 import { checkLimits } from '../../base/call-options.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable, EtcdError, HistoryResetError, isClientClosed, type Limits } from '../../client/index.js';
@@ -21,7 +22,7 @@ import { Worker, type WorkerContext } from './worker.js';
 export type ItemHandler<Value> = (item: Item<Value>) => unknown;
 
 /** Options for `Queue.work`. */
-export interface QueueWorkOptions {
+export interface QueueWorkOptions<Value = unknown> {
   /** The number of items that this worker handles concurrently. Default: 1. */
   readonly concurrency?: number | undefined;
   /**
@@ -35,18 +36,40 @@ export interface QueueWorkOptions {
    * doubling with each attempt, up to a minute.
    */
   readonly backoff?: ((attempt: number, error: unknown) => number) | undefined;
+  /**
+   * How long each attempt may take, or a function that returns that for an item. After that time, the attempt fails with
+   * a `TimeoutError`, `item.signal` aborts, and `item.done` rejects. The next item gets the slot, even if the handler
+   * ignores its signal and keeps running. Default: `Infinity`.
+   */
+  readonly timeLimitMs?: number | ((item: Item<Value>) => number) | undefined;
   /** How long the items of a worker that has died or is disconnected stay with it. Default: 15 seconds. */
   readonly ttlSeconds?: number | undefined;
   /** Closes the worker when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** An attempt that has failed, as a `QueueWorker` reports it. */
+export interface FailedAttempt<Value = unknown> {
+  readonly item: Item<Value>;
+  /** The number of the attempt, starting at 1. */
+  readonly attempt: number;
+  /** What the handler has thrown or passed to `item.fail`, with its causes, or the worker's own error. */
+  readonly error: unknown;
+  /** True if the item is kept as failed, and false if it is retried. */
+  readonly isFinal: boolean;
+}
+
 /** The events that a `QueueWorker` emits. */
-export interface QueueWorkerEvents {
+export interface QueueWorkerEvents<Value = unknown> {
+  /**
+   * The handler has thrown, called `item.fail` or exceeded its time limit, or its `done` was rejected. The event does not
+   * wait until that is stored. An attempt whose worker has died or lost its lease is reported by the item's next worker.
+   */
+  attemptFailed: [failure: FailedAttempt<Value>];
   /**
    * The cluster has rejected the worker, for example because its user lacks a permission, or `backoff` has failed. The
    * worker keeps trying. Without a listener, the error ends the process, unless it is a `NOSPACE` or `CORRUPT` alarm or
-   * a full quota. Outages and the errors of the handler are not reported here.
+   * a full quota. Outages and failed attempts are not reported here.
    */
   error: [cause: unknown];
 }
@@ -63,16 +86,22 @@ function checkCount(name: string, value: number): void {
     );
 }
 
+function checkedTimeLimit(limitMs: number): number {
+  if (typeof limitMs === 'number' && limitMs > 0) return limitMs;
+  throw new RangeError(`timeLimitMs must be a positive number, not ${inspect(limitMs)}`);
+}
+
 /** Ignores errors: the item is lost, or `onStuck` has the error. Either way, it returns to the queue. */
 const settle = (item: Item<unknown>, outcome: ItemOutcome) => item.settle(outcome).catch(() => {});
 
 /** A worker that handles the items of a queue in this process, as returned by `Queue.work`. */
-export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements AsyncDisposable {
+export class QueueWorker<Value = unknown> extends EventEmitter<QueueWorkerEvents<Value>> implements AsyncDisposable {
   readonly #context: WorkerContext<unknown>;
   readonly #handler: ItemHandler<unknown>;
   readonly #slots: Slots;
   readonly #attempts: number;
   readonly #backoff: NonNullable<QueueWorkOptions['backoff']>;
+  readonly #timeLimitMs: NonNullable<QueueWorkOptions['timeLimitMs']>;
   readonly #ttlSeconds: number | undefined;
   readonly #closing = new AbortController();
   /** Aborts when the worker must take no more items. */
@@ -88,6 +117,8 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
       throw new TypeError('backoff must be a function that returns milliseconds, such as (attempt) => attempt * 1000');
     checkCount('concurrency', concurrency);
     checkCount('attempts', attempts);
+    const { timeLimitMs = Number.POSITIVE_INFINITY } = options;
+    this.#timeLimitMs = typeof timeLimitMs === 'function' ? timeLimitMs : checkedTimeLimit(timeLimitMs);
     if (ttlSeconds !== undefined && !(Number.isFinite(ttlSeconds) && ttlSeconds > 0))
       throw new RangeError(`ttlSeconds must be a positive number, not ${ttlSeconds}`);
     this.#context = context;
@@ -101,7 +132,7 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
   }
 
   /**
-   * Stops taking items, and resolves when the running ones have finished. An abort or a timeout only stops the wait. Do
+   * Stops taking items, and resolves when the running ones have finished or reached their time limit. An abort or a timeout only stops the wait. Do
    * not await this in the handler, which would then wait for itself.
    */
   close(limits: Limits = {}): Promise<void> {
@@ -145,7 +176,7 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
     const signal = anySignal(this.#signal, stuck.signal);
     const context: WorkerContext<unknown> = {
       ...this.#context,
-      afterFailure: (attempt, cause) => this.#afterFailure(attempt, cause),
+      afterFailure: (item, cause, isFinal) => this.#afterFailure(item, cause, isFinal),
       onStuck: (cause) => stuck.abort(cause),
     };
     const worker = await Worker.create(context, { ttlSeconds: this.#ttlSeconds, signal });
@@ -197,20 +228,28 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
 
   async #outcomeOf(item: Item<unknown>): Promise<ItemOutcome> {
     if (!item.isHeld) return {};
-    if (item.attempt > this.#attempts) {
-      const error = 'the last attempt did not finish: its worker died, lost its lease or released the item';
-      return { failure: encodeFailure(error, item.attempt - 1) };
+    const isSpent = item.attempt > this.#attempts;
+    if (isSpent || item.wasOrphaned) {
+      const reason = item.wasOrphaned ? 'died or lost its lease' : 'died, lost its lease or released the item';
+      const error = new Error(`the last attempt did not finish: its worker ${reason}`);
+      this.#reportFailure({ item, attempt: item.attempt - 1, error, isFinal: isSpent });
+      if (isSpent) return { failure: encodeFailure(error, item.attempt - 1) };
     }
     try {
-      await this.#handler(item);
+      const limit = this.#timeLimitMs;
+      await item.runWithin(typeof limit === 'function' ? checkedTimeLimit(limit(item)) : limit, () =>
+        this.#handler(item),
+      );
       return { also: [] };
     } catch (cause) {
-      return item.isHeld ? this.#afterFailure(item.attempt, cause) : {};
+      return item.isHeld ? this.#afterFailure(item, cause) : {};
     }
   }
 
-  #afterFailure(attempt: number, cause: unknown): ItemOutcome {
-    if (attempt >= this.#attempts) return { failure: encodeFailure(cause, attempt) };
+  #afterFailure(item: Item<unknown>, cause: unknown, isFinal = item.attempt >= this.#attempts): ItemOutcome {
+    const { attempt } = item;
+    this.#reportFailure({ item, attempt, error: cause, isFinal });
+    if (isFinal) return { failure: encodeFailure(cause, attempt) };
     try {
       return { dueMs: dueAfter(this.#backoff(attempt, cause)) };
     } catch (error) {
@@ -226,6 +265,10 @@ export class QueueWorker extends EventEmitter<QueueWorkerEvents> implements Asyn
       await ids.deleteStale(monitor, signal).catch(() => {});
       await sleep(staleIdsIntervalMs, undefined, { signal, ref: false }).catch(() => {});
     }
+  }
+
+  #reportFailure(failure: FailedAttempt): void {
+    queueMicrotask(() => this.emit('attemptFailed', failure as FailedAttempt<Value>));
   }
 
   /** Emits outside the caller, so that a listener which throws cannot end the worker's loop. */

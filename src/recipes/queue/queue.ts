@@ -19,8 +19,10 @@ import { awaitCleanup } from '../cleanup.js';
 import { markTimeoutAmbiguous, withErrorContext } from '../error-context.js';
 import { checkedName } from '../names.js';
 import { restartableTimeout } from '../time-limit.js';
+import { encodeFailure } from './attempt-record.js';
 import { dueAfter, redeliveryDelayMs } from './delay.js';
-import { type FailedItem, failedItems } from './failed-item.js';
+import type { FailedItem } from './failed-item.js';
+import { Finder } from './finder.js';
 import { IdRecords } from './ids.js';
 import type { Item } from './item.js';
 import { checkedId } from './item-id.js';
@@ -30,8 +32,10 @@ import {
   checkAddAllOptions,
   checkAddingOptions,
   checkAddOptions,
+  checkCancelOptions,
   checkCountsOptions,
   checkFailedOptions,
+  checkGetOptions,
   checkQueueOptions,
   checkTakeOptions,
   checkWorkOptions,
@@ -40,6 +44,7 @@ import {
 import { type Addition, Producer } from './producer.js';
 import { type ItemHandler, QueueWorker, type QueueWorkOptions } from './queue-worker.js';
 import { type StartCondition, StartGate } from './start-gate.js';
+import type { StoredItem } from './stored-item.js';
 import { Worker, type WorkerContext } from './worker.js';
 
 /** Options for adding items to a `Queue`. */
@@ -57,7 +62,7 @@ export interface AddOptions extends Limits {
   readonly delayMs?: number | undefined;
   /**
    * Prevents duplicates: nothing is added while the queue has an item with this ID, whether it is waiting, running or
-   * failed. The ID is free again once that item is done or removed. It can have up to 256 bytes. `addAll` takes no ID.
+   * failed. The ID is free again once that item is done, canceled or removed. It can have up to 256 bytes. `addAll` takes no ID.
    */
   readonly id?: string | undefined;
 }
@@ -89,7 +94,8 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     const monitor = new QueueMonitor(keys, layout);
     const ids = new IdRecords(keys, name, layout);
     const start = new StartGate(keys, name, layout, startsWhen);
-    const afterFailure = (attempt: number) => ({ dueMs: dueAfter(redeliveryDelayMs(attempt)) });
+    const afterFailure = ({ attempt }: Item<unknown>, cause: unknown, isFinal = false) =>
+      isFinal ? { failure: encodeFailure(cause, attempt) } : { dueMs: dueAfter(redeliveryDelayMs(attempt)) };
     this.#context = { keys, name, codec, layout, monitor, ids, start, afterFailure };
     this.#codec = codec;
     this.#producer = new Producer(keys, layout, ids);
@@ -98,8 +104,8 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   /**
    * Adds an item. With `id`, resolves to false if the queue already has an item with that ID, and otherwise to true.
    *
-   * If the connection fails during the call, the call tries again. That adds the item twice only if a worker has
-   * finished the first copy meanwhile. After an `outcomeUnknown`, only an `id` makes it as safe to repeat the call.
+   * If the connection fails during the call, the call tries again. That adds the item twice only if the first copy
+   * was finished or canceled meanwhile. After an `outcomeUnknown`, only an `id` makes it as safe to repeat the call.
    */
   add(value: Written, options: AddOptions & { readonly id: string }): Promise<boolean>;
   add(value: Written, options?: AddOptions): Promise<void>;
@@ -180,13 +186,14 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    *
    * If the handler returns, the item is done. If it throws, the item is retried after a delay, and after its last
    * attempt it is kept for `failed`. To store a result atomically with the item's removal, call `item.done` with
-   * operations in the handler. What the handler does after that no longer affects the item.
+   * operations in the handler. What the handler does after that no longer affects the item, and is not reported.
+   * The same holds for `item.fail` and `item.postpone`.
    *
    * Each item is processed at least once. `item.signal` aborts if the worker loses the item, as described for `take`.
    */
-  work(handler: ItemHandler<Read>, options: QueueWorkOptions = {}): QueueWorker {
+  work(handler: ItemHandler<Read>, options: QueueWorkOptions<Read> = {}): QueueWorker<Read> {
     checkWorkOptions(options);
-    return new QueueWorker(this.#context, handler as ItemHandler<unknown>, options);
+    return new QueueWorker(this.#context, handler as ItemHandler<unknown>, options as QueueWorkOptions);
   }
 
   /**
@@ -287,14 +294,39 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   }
 
   /**
-   * Iterates over the items that have used their attempts in `work`, in the order of the queue. It visits an item at
+   * Returns the item with this ID, or undefined if there is none, for example because it is done.
+   *
+   *     const item = await jobs.get('order-17');
+   *     if (item?.state === 'failed') console.warn(item.error);
+   */
+  async get(id: string, options: CallOptions = {}): Promise<StoredItem<Read> | FailedItem<Read> | undefined> {
+    checkGetOptions(options);
+    return this.#withErrorContext(this.finder.get(checkedId(id), { ...options, signal: this.#signalOf(options) }));
+  }
+
+  /**
+   * Deletes the item with this ID if it is ready or delayed, and frees the ID. Resolves to false, and changes nothing,
+   * if the item is running or has failed, or if there is none. After an `outcomeUnknown`, `get` shows what happened.
+   */
+  async cancel(id: string, options: CallOptions = {}): Promise<boolean> {
+    checkCancelOptions(options);
+    return this.#withErrorContext(this.finder.cancel(checkedId(id), { ...options, signal: this.#signalOf(options) }));
+  }
+
+  /** `quoratectl` lists items with this. @internal */
+  get finder(): Finder<Read> {
+    return new Finder(this.#context);
+  }
+
+  /**
+   * Iterates over the items that have failed for good, in the order of the queue. It visits an item at
    * most once, even if that is retried and fails again meanwhile.
    *
    *     for await (const item of jobs.failed()) await item.retry();
    */
   failed(options: CallOptions = {}): AsyncGenerator<FailedItem<Read>, void, undefined> {
     checkFailedOptions(options);
-    return failedItems(this.#context, options);
+    return this.finder.list('failed', { ...options, signal: signalOf(options) });
   }
 
   #withErrorContext<Result>(call: Promise<Result>): Promise<Result> {

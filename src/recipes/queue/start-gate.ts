@@ -60,6 +60,7 @@ export class StartGate {
     let found = 0;
     for await (const step of this.#keys.follow({ from: this.#layout.ready(), to: `${this.#key}~` }, { signal })) {
       if (step.type === 'reset') found = 0;
+      if (step.type === 'delete' && this.#layout.isOwn(step.key)) found--;
       if (step.type !== 'put') continue;
       if (step.key === this.#key) return false;
       if (this.#layout.isOwn(step.key) && (++found >= size || step.pair.text() === last)) return true;

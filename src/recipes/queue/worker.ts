@@ -1,35 +1,23 @@
 /** Takes items from a queue, using one lease. */
 import { randomInt } from 'node:crypto';
 import { anySignal } from '../../base/timers/any-signal.js';
-import {
-  abortable,
-  type Codec,
-  EtcdError,
-  LockEndedError,
-  type LockOptions,
-  type Namespace,
-  type Pair,
-} from '../../client/index.js';
+import { abortable, EtcdError, LockEndedError, type LockOptions, type Pair } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { IdleTurn } from './idle-turn.js';
 import type { IdRecords } from './ids.js';
-import { type Claim, Item, type ItemOutcome } from './item.js';
+import { type Claim, Item, type ItemContext, type ItemOutcome } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
 import type { StartGate } from './start-gate.js';
 import { WorkerLease } from './worker-lease.js';
 
 /** The parts of a queue that its workers use. */
-export interface WorkerContext<Value> {
-  readonly codec: Codec<never, Value>;
-  readonly keys: Namespace;
+export interface WorkerContext<Value> extends ItemContext<Value> {
   readonly name: string;
   readonly layout: QueueLayout;
   readonly monitor: QueueMonitor;
   readonly start: StartGate;
   readonly ids: IdRecords;
-  /** Decides what becomes of an item after its completion has been rejected. */
-  afterFailure(attempt: number, cause: unknown): ItemOutcome;
   /** Called if the cluster has rejected an item's release. The item then stays taken for as long as its lease lives. */
   onStuck?(cause: unknown): void;
 }
@@ -171,17 +159,20 @@ export class Worker<Value> {
       taken === undefined ? Math.min(this.#candidateCount * 2, candidatesMax) : Math.max(this.#candidateCount - 1, 1);
     if (taken === undefined) return undefined;
     const leave = workerLease.retain();
-    return new Item(taken, this.#context, (outcome) => this.#settle(taken, outcome).finally(leave));
+    const item: Item<Value> = new Item(taken, this.#context, (outcome) =>
+      this.#settle(item, taken, outcome).finally(leave),
+    );
+    return item;
   }
 
-  async #settle(claim: Claim, outcome: ItemOutcome): Promise<void> {
+  async #settle(item: Item<Value>, claim: Claim, outcome: ItemOutcome): Promise<void> {
     const context = this.#context;
     try {
       await context.layout.settle(claim, outcome);
     } catch (cause) {
       if (cause instanceof LockEndedError || !claim.entry.lease.isAlive) throw cause;
       // Give up the item if the client or the cluster rejected the caller's operations, which may be invalid or too large.
-      if ('also' in outcome) await this.#settle(claim, context.afterFailure(claim.attempt, cause)).catch(() => {});
+      if ('also' in outcome) await this.#settle(item, claim, context.afterFailure(item, cause)).catch(() => {});
       else context.onStuck?.(cause);
       throw cause;
     }

@@ -13,8 +13,8 @@ import { withGrpcProxy } from './grpc-proxy/grpc-proxy.js';
 import { quorate as withGateway } from './tcp-gateway/gateway.js';
 import { quorateutl } from './utl/quorateutl.js';
 
-/** These pass their arguments on to another program, or to another command. */
-const takesAnyNumber = /^(help|lock|exec-watch|quoratectl snapshot (restore|status))$/;
+/** These take a list, or pass their arguments on to another program or command. */
+const takesAnyNumber = /^(help|lock|exec-watch|queue (retry|remove)|quoratectl snapshot (restore|status))$/;
 /** Nothing listens here, so a command that goes on fails in another way. */
 const nowhere = 'unix://missing-socket:1';
 

@@ -25,6 +25,7 @@ import { snapshotCommand } from './cluster/snapshot.js';
 import { electCommand } from './concurrency/elect.js';
 import { lockCommand } from './concurrency/lock.js';
 import { locksCommand } from './concurrency/locks.js';
+import { queueCommand } from './concurrency/queue.js';
 import { servicesCommand } from './concurrency/services.js';
 import { contextCommand } from './context/context.js';
 import { copyCommand, moveCommand } from './data/copy.js';
@@ -88,6 +89,7 @@ export const quoratectl: Command = {
     moveCommand,
     locksCommand,
     servicesCommand,
+    queueCommand,
     exportCommand,
     importCommand,
     historyCommand,

@@ -176,7 +176,7 @@ export class Session {
   }
 
   /** Logs in first, so that password verification does not count against `--command-timeout`, as in etcdctl. */
-  async #logIn(): Promise<void> {
+  async logIn(): Promise<void> {
     await (await this.channel()).logIn(this.connectTimeoutMs);
   }
 
@@ -194,7 +194,7 @@ export class Session {
     // `MemberCalls` does its own login, within `timeoutMs` by default. Pass the connect timeout if that is longer.
     const login = isLocal && this.connectTimeoutMs > timeoutMs && { loginMs: this.connectTimeoutMs };
     try {
-      if (!isLocal && traitsOf(method.path).needsToken) await this.#logIn();
+      if (!isLocal && traitsOf(method.path).needsToken) await this.logIn();
       const response = await caller.call(method, request, { timeoutMs, ...login, ...options });
       const maxBytes = this.number('max-recv-bytes');
       if (maxBytes > 0) checkSize('grpc: received', encode(method.response, response as Init<Response>), maxBytes);
@@ -217,7 +217,7 @@ export class Session {
     options: CallOptions = {},
   ): AsyncGenerator<Response, void, undefined> {
     const channel = await this.channel();
-    await this.#logIn();
+    await this.logIn();
     let { timeoutMs = this.durationMs('command-timeout') } = options;
     const deadlineMs = performance.now() + timeoutMs;
     for (let hasStarted = false; ; await sleep(retryDelayMs)) {

@@ -1,13 +1,15 @@
 // Proves: producers and workers of the last release share a queue with ours, on Quorate and on etcd.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
 import { connect } from '../../../dist/client/index.js';
 import { queue } from '../../../dist/recipes/index.js';
 import { startMember } from '../../harness/member.js';
-import { releaseFolder } from '../../harness/programs.js';
+import { releaseFolder, root } from '../../harness/programs.js';
 import { lastRelease, olderCommit } from '../../harness/releases.js';
 import { defer } from '../../harness/scope.js';
 
@@ -16,6 +18,10 @@ const released = (name, commit = lastRelease.commit) =>
 const [releasedClient, releasedRecipes] = [await released('client'), await released('recipes')];
 const [olderClient, olderRecipes] = [await released('client', olderCommit), await released('recipes', olderCommit)];
 const soon = { timeoutMs: 60_000 };
+
+const ctl = async (url, ...words) =>
+  (await promisify(execFile)(process.execPath, [join(root, 'bin/quoratectl.js'), `--endpoints=${url}`, ...words]))
+    .stdout;
 
 async function until(condition) {
   while (!(await condition())) await sleep(20);
@@ -82,6 +88,42 @@ for (const program of ['quorate', 'etcd'])
       for await (const item of ours.failed()) await item.retry();
       const again = await theirs.take(soon);
       deepEqual([again.text(), again.attempt], ['bad', 1]);
+    });
+
+    await t.test('a postponed item keeps its ID for them, and their worker takes it', async () => {
+      const { ours, theirs } = both('postponed');
+      await theirs.add('a', { id: 'a' });
+      await (await ours.take(soon)).postpone({ delayMs: 300 });
+      equal(await theirs.add('b', { id: 'a' }), false);
+      await (await theirs.take(soon)).release();
+      const item = await ours.take(soon);
+      equal(item.attempt, 3, 'they count the postponement');
+      await item.fail(new Error('no', { cause: 'never' }));
+      const failed = (await theirs.failed().next()).value;
+      deepEqual([failed.error, failed.attempts, await failed.retry()], ['no: never', 3, true]);
+      equal((await ours.get('a')).attempts, 0);
+    });
+
+    await t.test('their items are found, shown and canceled', async () => {
+      const { ours, theirs } = both('found');
+      await theirs.add('a', { id: 'a' });
+      const item = await theirs.take(soon);
+      const { state, host } = await ours.get('a');
+      deepEqual([state, host, await ours.cancel('a')], ['running', undefined, false]);
+      const shown = await ctl(url, 'queue', 'show', 'found', '-w', 'json');
+      equal(JSON.parse(shown).items[0].state, 'running');
+      if (program === 'quorate')
+        await until(async () => /running +1 +- +for \d+s/.test(await ctl(url, 'queue', 'show', 'found')));
+      await item.release({ delayMs: 3_600_000 });
+      deepEqual([(await ours.get('a')).state, await ours.cancel('a')], ['delayed', true]);
+      equal(await etcd.count({ prefix: 'found/' }), 0);
+      await theirs.add('b', { id: 'b' });
+      const worker = theirs.work(() => Promise.reject(new Error('no')), { attempts: 1 });
+      await until(async () => (await ours.get('b')).error === 'no');
+      await worker.close();
+      equal(await ctl(url, 'queue', 'retry', 'found', 'b'), '1 failed item retried\n');
+      await (await theirs.take(soon)).done();
+      equal(await ours.get('b'), undefined);
     });
 
     await t.test('an item of 0.8.0 that is too large to take does not block the queue', async () => {

@@ -8,7 +8,9 @@ import { Renewals, type RenewalWaiter } from '../../client/lease/renewals.js';
 import { Position } from '../../client/watch/position.js';
 import { Feed } from '../../proxy/grpc/watch/feed.js';
 import { ResumingStream } from '../../proxy/grpc/watch/resuming-stream.js';
+import { Finder } from '../../recipes/queue/finder.js';
 import { IdRecords } from '../../recipes/queue/ids.js';
+import { Item } from '../../recipes/queue/item.js';
 import { QueueLayout } from '../../recipes/queue/layout.js';
 import { QueueMonitor } from '../../recipes/queue/monitor.js';
 import { Producer } from '../../recipes/queue/producer.js';
@@ -33,6 +35,7 @@ const { put: stmPut } = Stm.prototype;
 const { commit } = Txn.prototype;
 const { isAbsent, settle } = QueueLayout.prototype;
 const { counts } = QueueMonitor.prototype;
+const { get } = Finder.prototype;
 const { isFree } = IdRecords.prototype;
 const { operation } = Producer.prototype;
 
@@ -199,6 +202,35 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
       runtime.replace(QueueLayout.prototype, {
         settle(...[claim, outcome]: Parameters<typeof settle>) {
           return settle.call(this, claim, 'failure' in outcome ? { also: [] } : outcome);
+        },
+      }),
+  },
+  'a postponement counts as an attempt': {
+    breaks: 'jobPostponing',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(QueueLayout.prototype, {
+        settle(...[claim, outcome]: Parameters<typeof settle>) {
+          return settle.call(this, claim, 'isUncounted' in outcome ? { dueMs: outcome.dueMs } : outcome);
+        },
+      }),
+  },
+  'a time limit only stops the wait for the handler': {
+    breaks: 'jobTimeLimit',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(Item.prototype, {
+        runWithin: (limitMs: number, run: () => unknown) => Promise.race([run(), sleep(2 * limitMs)]),
+      }),
+  },
+  'a look-up misses an item that has returned with a delay': {
+    breaks: 'jobLookup',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(Finder.prototype, {
+        async get(...args: Parameters<typeof get>) {
+          const found = await get.apply(this, args);
+          return found?.state === 'delayed' && found.attempts > 0 ? undefined : found;
         },
       }),
   },

@@ -8,6 +8,7 @@
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import net from 'node:net';
+import os from 'node:os';
 import timers from 'node:timers/promises';
 import type { HostPort } from '../../base/addresses/urls.js';
 import type { Random } from '../../base/random.js';
@@ -77,6 +78,7 @@ export class Runtime implements Disposable {
       randomUUID: () => 'xxxxxxxx-xxxx-4xxx-8xxx-xxxxxxxxxxxx'.replace(/x/g, () => random.below(16).toString(16)),
     });
     this.replace(net, { connect });
+    this.replace(os, { hostname: () => 'simulated' });
     syncBuiltinESMExports();
   }
 

@@ -64,7 +64,34 @@ const timedWrites: Record<string, (etcd: Etcd, limits: Limits) => Promise<unknow
   'item.done': async (etcd, limits) => (await recipes.queue(etcd, 'queue').take()).done(limits),
 };
 
+/** Two items have crashed their workers twice, and the first then hangs until its time limit. */
+const hungSuspect: ClientScenario = {
+  name: 'a suspect that hangs delays other items by a minute, and other suspects until it ends',
+  size: 1,
+  async run(script) {
+    const etcd = script.connect();
+    const jobs = recipes.queue(etcd, 'jobs');
+    await jobs.addAll(['hangs', 'suspect', 'other']);
+    for (let crash = 0; crash < 2; crash++) {
+      await using lease = await etcd.lease(60);
+      await jobs.take({ lease });
+      await jobs.take({ lease });
+    }
+    const [sinceMs, startsMs] = [script.nowMs, new Map<string, number>()];
+    const handler = (item: recipes.Item) => {
+      startsMs.set(item.text(), script.nowMs - sinceMs);
+      return item.text() === 'hangs' && new Promise(() => {});
+    };
+    await using _ = jobs.work(handler, { concurrency: 4, attempts: 3, timeLimitMs: 90_000, ttlSeconds: 60 });
+    await sleep(125_000);
+    const offMs = (name: string, expectedMs: number) => Math.abs((startsMs.get(name) ?? 0) - expectedMs);
+    script.atMost('ms that the other item is off', offMs('other', 60_000), 2_000);
+    script.atMost('ms that the second suspect is off', offMs('suspect', 120_000), 2_000);
+  },
+};
+
 export const recipeScenarios: readonly ClientScenario[] = [
+  hungSuspect,
   lateCopy('a campaign', /^election/, async (etcd) => (await etcd.election('election').campaign('1')).proclaim('2')),
   lateCopy("a double barrier's opening", /ready$/, async (etcd) => {
     const pass = async () => (await recipes.doubleBarrier(etcd, 'double', 2).enter()).leave();

@@ -28,7 +28,7 @@ test('short requests leave nothing in the old generation beside many long ones',
   ok(grownBytes < 5_000_000, `the old generation grew by ${grownBytes} bytes`);
 });
 
-test('only a small heap with memory to spare grows further, and only while full collections are frequent', () => {
+test('only a small heap with memory to spare grows further, and most while full collections are frequent', () => {
   const percents = (timesMs: number[], heapMiB: number, limitMiB: number) => {
     const growth = new HeapGrowth();
     return timesMs.map((atMs) =>
@@ -36,10 +36,11 @@ test('only a small heap with memory to spare grows further, and only while full 
     );
   };
   const burst = [0, 100, 200, 300, 400, 9000];
-  const usual = burst.map(() => 100);
-  deepEqual(percents(burst, 20, 8192), [100, 100, 100, 100, 280, 100]);
-  deepEqual(percents(burst, 20, 1024), [100, 100, 100, 100, 160, 100]);
-  deepEqual(percents(burst, 20, 512), usual);
-  deepEqual(percents(burst, 200, 8192), usual);
-  deepEqual(percents([0, 1000, 2000, 3000, 4000, 5000], 20, 8192), usual);
+  const always = (percent: number) => burst.map(() => percent);
+  deepEqual(percents(burst, 20, 8192), [240, 240, 240, 240, 280, 240]);
+  deepEqual(percents([0, 1000, 2000, 3000, 4000, 5000], 20, 8192), always(240));
+  deepEqual(percents(burst, 20, 512), always(240));
+  deepEqual(percents(burst, 20, 240), always(200));
+  deepEqual(percents(burst, 20, 96), always(100));
+  deepEqual(percents(burst, 200, 8192), always(100));
 });

@@ -624,6 +624,7 @@ export const suites = [
       [
         ...nodeTest('tests/e2e/guards/cluster.test.js'),
         'tests/e2e/guards/programs.test.js',
+        'tests/e2e/guards/compression.test.ts',
         'tests/e2e/guards/peer-port.test.js',
         'tests/e2e/guards/peer-changes.test.ts',
         'tests/e2e/guards/undialed-members.test.ts',

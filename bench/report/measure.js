@@ -53,6 +53,7 @@ import { measureStart } from './starts.js';
  * @property {number} [switches] How often a thread of one member goes to sleep for one operation.
  * @property {number} [diskBytes] Written by one member for one operation.
  * @property {number} [databaseMiB] The size of a member's database after the puts, without its WAL.
+ * @property {number} [storedMiB] What that database takes on disk.
  * @property {number} [catchUpSeconds] Spent on postponed background work. `rate` and `cpuMicros` include it.
  * @property {number} [firstCompactionMicros]
  * @property {number} [secondCompactionMicros]
@@ -146,8 +147,9 @@ async function forWholeFiles(system, running, load, { warmup, measured }) {
     const figures = await withBackgroundWork(system, running, { ...load, total }, { seconds: 0, warmup: 0 });
     const pages = (await running.metrics?.()) ?? [];
     const databaseBytes = numberIn(pages[0] ?? '', /^etcd_mvcc_db_total_size_in_bytes (.+)$/m);
+    const storedBytes = Number(/^quorate_db_compressed_size_bytes (.+)$/m.exec(pages[0] ?? '')?.[1] ?? databaseBytes);
     return {
-      figures: { ...figures, databaseMiB: databaseBytes / 2 ** 20 },
+      figures: { ...figures, databaseMiB: databaseBytes / 2 ** 20, storedMiB: storedBytes / 2 ** 20 },
       backlogBytes: Math.max(...pages.map(backlogBytesIn)),
     };
   };

@@ -141,6 +141,14 @@ export const scenarios = [
     load: put3k,
     secured: 'password',
   },
+  {
+    id: '3-certificates',
+    members: 3,
+    title: 'put 3 KB of Kubernetes objects, with client certificates',
+    files: { warmup: 1.75, measured: 3 },
+    load: { ...put3k, values: 'objects' },
+    secured: 'certificate',
+  },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
   {
     id: '3-cloud-one',
@@ -312,6 +320,7 @@ export const selections = {
   cluster: '3-put-3k,3-put-many,3-put-one,3-get',
   steady: ['3-put-3k', '1-put-100k', '3-kubernetes']
     .flatMap((id) => [id, ...Object.keys(valueKinds).map((kind) => `${id}-${kind}`)])
+    .concat('3-certificates')
     .join(),
   secured: '3-secured',
   gateway: '1-json-put,1-json-get',

@@ -65,6 +65,7 @@ export interface DiskStorageOptions extends V2Options {
   readonly cacheBytes?: number;
   /** See `StoredValuesOptions`. */
   readonly pageCacheBytes?: () => number;
+  readonly requiresCertificates?: boolean;
   readonly quotaBytes?: number;
   readonly memoryLimitBytes?: number;
   readonly walsMax: number;
@@ -142,6 +143,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       counters,
       space,
       reserve: space.data,
+      requiresCertificates: options.requiresCertificates,
       ...sizes,
     });
     const snapshot = { 'snapshot-index': memberLog.startIndex };

@@ -14,9 +14,13 @@ import type { Writer } from '../wire/proto/writer.js';
 /** The most bytes in a frame or in a dictionary. */
 export const frameBytesMax = 128 << 10;
 
-/** The default table of level 1 is too small to index a whole dictionary. */
+/**
+ * A target length of 1 makes this level -1, which Node would take for "unset". It leaves literals as they are, which
+ * nearly halves the time in both directions. The level's default table is too small to index a whole dictionary.
+ */
 const compressionParams = {
   [constants.ZSTD_c_compressionLevel]: 1,
+  [constants.ZSTD_c_targetLength]: 1,
   [constants.ZSTD_c_hashLog]: 15,
   [constants.ZSTD_c_minMatch]: 7,
 };

@@ -19,6 +19,7 @@ import { resolveCopiedRestore } from '../disk/offline/copied-restore.js';
 import { type Identity, memoryStorage } from '../disk/storage.js';
 import { replicaOptionErrors } from '../member/config/options.js';
 import { isFromBackup, type RecoveredLog } from '../member/log/recovered-log.js';
+import { requiresCertificates } from '../net/tls/tls-settings.js';
 import type { LifecycleLink } from '../repair/lifecycle/link.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
@@ -141,7 +142,9 @@ async function openStorage(options: HostOptions, deps: HostDeps, identity: () =>
   const limits = { quotaBytes, memoryLimitBytes };
   const base = { dir: urls.dataDir, servesV2, forceNewCluster, log, counters: counters.disk };
   const isLost = () => directoryWatch?.guard.check().state === 'lost';
-  return diskStorage({ ...disk, ...limits, ...base, io, isLost }, identity);
+  const { client } = options.tls;
+  const access = { requiresCertificates: client !== undefined && requiresCertificates(client) };
+  return diskStorage({ ...disk, ...limits, ...base, ...access, io, isLost }, identity);
 }
 
 /** Frees the recovered entries, which startup closures would retain forever. Raft has its own copy by now. */

@@ -18,9 +18,11 @@ import { join } from 'node:path';
 import { after, before, type TestContext, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
-import { fillDirectory, shortenSegments } from '../../cli/fixtures/filled-directory.js';
+import { Random } from '../../base/random.js';
+import { base64, call, fillDirectory, shortenSegments } from '../../cli/fixtures/filled-directory.js';
 import { parseVersion } from '../../cluster/version.js';
 import { segmentBytes as fullSegmentBytes } from '../../formats/wal/format.js';
+import { startMember } from '../../host/embed.js';
 import { appliedKey, buckets, readRecordedNumber } from '../../mvcc/buckets.js';
 import { checkFormat, oldLockOf } from '../data-dir/data-format.js';
 import { hasGoDatabase } from '../data-dir/go-data-dir.js';
@@ -47,6 +49,7 @@ const common = { walDir: '', progress() {}, segmentBytes };
 
 before(async () => {
   await fillDirectory(ours, 2000);
+  await putAlikeValues(ours);
   const values = openStoppedValues(ours);
   await new Promise((resolve) => values.defragment(resolve));
   await values.close();
@@ -57,6 +60,13 @@ before(async () => {
   for (const dir of [ours, ofEtcd]) await shortenSegments(dir, segmentBytes);
 });
 after(() => rmSync(home, { recursive: true }));
+
+/** Only a dictionary makes these shrink. */
+async function putAlikeValues(dir: string): Promise<void> {
+  await using member = await startMember({ dir });
+  const value = Buffer.from(new Random(1).bytes(1500)).toString('base64');
+  for (let i = 0; i < 120; i++) await call(member.clientUrl, 'kv/put', { key: base64(`/alike/${i}`), value });
+}
 
 const hasCompressedFile = (dir: string) =>
   readCatalog(valuesFolderOf(dir)).some(({ index }) => index.dictionaryBytes > 0);

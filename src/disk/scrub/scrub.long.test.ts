@@ -35,7 +35,7 @@ function filesOf(t: TestContext) {
   });
   let index = 0;
   const write = async (bytes: number) => {
-    const data = new Uint8Array(bytes).fill(1 + (++index % 250));
+    const data = new Random(++index).bytes(bytes);
     const persisted = new Promise((resolve) => memberLog.onPersisted(resolve));
     const entries = [{ type: 0, term: 1, index, data }] as const;
     memberLog.append({ entries: [...entries], hardState: undefined, snapshot: undefined, mustSync: true });

@@ -25,8 +25,8 @@ export interface AppenderDeps {
   readonly fileBytes: number;
   readonly valueFiles: ValueFiles;
   readonly changes: Changes;
-  /** Whether authentication is enabled. Rows are then compressed one by one, without a dictionary. */
-  readonly hasUsers: () => boolean;
+  /** Whether rows are compressed one by one, without a dictionary. See `BlockPacker`. */
+  readonly isolatesRows: () => boolean;
 }
 
 export class Appender {
@@ -45,7 +45,7 @@ export class Appender {
 
   constructor(deps: AppenderDeps) {
     this.#deps = deps;
-    this.#packer = new BlockPacker(deps.hasUsers);
+    this.#packer = new BlockPacker(deps.isolatesRows);
     this.writer = new BlockWriter(deps.io);
     this.#sample = new Sample(deps.io, deps.fileBytes);
     this.#spanBytes = sampleSpan.firstShare * deps.fileBytes;
@@ -89,12 +89,12 @@ export class Appender {
   /** Compresses the current block, which must have a row, and queues it for the next commit. */
   finishBlock(): void {
     const { writer } = this;
-    const { valueFiles, changes, fileBytes, hasUsers } = this.#deps;
+    const { valueFiles, changes, fileBytes, isolatesRows } = this.#deps;
     const { last } = valueFiles;
     finish(this.#packing ?? this.#pack());
     this.#packing = undefined;
     changes.addBlock(last, writer, this.#packed as Bytes, this.#fileDictionary);
-    if (hasUsers()) this.#dictionary = noDictionary;
+    if (isolatesRows()) this.#dictionary = noDictionary;
     else this.#takeSample();
     writer.clear();
     const lacksDictionary = last.dictionary === noDictionary && this.#dictionary !== noDictionary;

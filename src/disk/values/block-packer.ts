@@ -4,8 +4,8 @@
  * Rule: each frame is unpacked and compared before it is stored, because the log that has the original will be deleted.
  * If they differ, the block is stored plain.
  *
- * Rule: while the cluster has users, no frame refers to another row. A value shrinks by what it shares with the others,
- * so a user could write guesses, and learn from the size on disk what it may not read.
+ * Rule: on a member that authenticates its clients, no frame refers to another row. A value shrinks by what it shares
+ * with the others, so someone could write guesses, and learn from the size on disk what they may not read.
  */
 import { byteView } from '../../base/byte-view.js';
 import type { Bytes } from '../../base/bytes.js';
@@ -37,7 +37,7 @@ export class BlockPacker {
   #stored = byteView(this.#output.bytes);
   readonly #rows = new Block();
 
-  constructor(private readonly hasUsers = () => false) {}
+  constructor(private readonly isolatesRows = () => false) {}
 
   /**
    * Returns the writer's block as it is stored, valid until the packer or the writer is used again. Charges `budget`
@@ -53,7 +53,7 @@ export class BlockPacker {
   #codecFor({ rows, length }: BlockWriter, dictionary: Dictionary): Zstd | undefined {
     // A file of format 4 grows only while the disk has no inode for a new one.
     if (!isZstd(dictionary)) return undefined;
-    if (!this.hasUsers()) return dictionary.codec;
+    if (!this.isolatesRows()) return dictionary.codec;
     // A frame that was made without a dictionary unpacks with any. The rows of a small block would share one frame.
     return rows === 1 || length > blockBytesMax ? noDictionary.codec : undefined;
   }

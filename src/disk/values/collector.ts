@@ -50,7 +50,7 @@ export interface CollectorDeps {
   readonly appendedBytes: () => number;
   readonly isLive: (main: number, sub: number) => boolean;
   /** See `RecodeTask`. */
-  readonly hasUsers: () => boolean;
+  readonly isolatesRows: () => boolean;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isNearQuota: () => boolean;
   /** Requests the next `install` and `begin`, usually because a copy has finished or failed. */
@@ -280,7 +280,7 @@ export class Collector {
   }
 
   #startCopy(files: readonly ValueFile[]): void {
-    const { io, folder, valueFiles, changes, wake, reserve, appendedBytes, hasUsers } = this.#deps;
+    const { io, folder, valueFiles, changes, wake, reserve, appendedBytes, isolatesRows } = this.#deps;
     const startedMs = io.nowMs();
     const liveBytes = Math.round(files.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
     const neededBytes = this.#copyBytesOf(files);
@@ -291,7 +291,7 @@ export class Collector {
       omitted: valueFile.copyDroppedBits(changes.droppedIn(valueFile)),
     }));
     const dictionary = this.#dictionaryToKeep(files);
-    const copy: Copy = { sources, liveBytes, dictionary, hasUsers, into: valueFiles.create(), isComplete: false };
+    const copy: Copy = { sources, liveBytes, dictionary, isolatesRows, into: valueFiles.create(), isComplete: false };
     this.#copy = copy;
     const checkAbort = () => {
       if (this.#isStopped) throw new Error('the store is closing');

@@ -20,6 +20,8 @@ export interface ComponentOptions {
   readonly onCollectFailed?: (reason: string) => void;
   /** The memory that is left for the page cache. Without it, nothing is read ahead. */
   readonly pageCacheBytes?: (() => number) | undefined;
+  /** Whether clients need a certificate. As with users, rows are then compressed one by one. */
+  readonly requiresCertificates?: boolean | undefined;
   /** The disk reserve. Without one, a full disk is fatal. */
   readonly reserve?: DiskReserve;
 }
@@ -61,8 +63,9 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     throw cause;
   }
   const changes = new Changes(io);
-  const hasUsers = () => catalog.get(buckets.auth, authEnabledKey)?.[0] === 1;
-  const appender = new Appender({ io, fileBytes: deps.fileBytes, valueFiles, changes, hasUsers });
+  const isolatesRows = () =>
+    options.requiresCertificates === true || catalog.get(buckets.auth, authEnabledKey)?.[0] === 1;
+  const appender = new Appender({ io, fileBytes: deps.fileBytes, valueFiles, changes, isolatesRows });
   const betweenCommits = async () => {
     await collector.install();
     if (!collector.isStopped) await catalog.maintain();
@@ -77,7 +80,7 @@ export function openComponents(options: ComponentOptions, cacheBytes: number, de
     catalog,
     valueFiles,
     changes,
-    hasUsers,
+    isolatesRows,
     reserve,
     wake: () => committer.wake(),
     onCopyFailed: failed,

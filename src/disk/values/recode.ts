@@ -36,8 +36,8 @@ export interface RecodeTask {
   readonly liveBytes: number;
   /** The dictionary to keep. Without one, a new one is sampled from the live rows. */
   readonly dictionary: Dictionary<Zstd> | undefined;
-  /** Whether authentication is enabled. Rows are then compressed one by one, so no dictionary is sampled. */
-  readonly hasUsers: () => boolean;
+  /** Whether rows are compressed one by one, so that no dictionary is sampled. See `BlockPacker`. */
+  readonly isolatesRows: () => boolean;
   /** The new file. Its blocks are registered as they are made. */
   readonly into: ValueFile;
 }
@@ -46,8 +46,9 @@ export interface RecodeTask {
 export function* recode(io: Io, task: RecodeTask, output: Writer, budget: Budget): Work<void> {
   const readers = task.sources.map((source) => new SourceReader(source, budget));
   const dictionary =
-    task.dictionary ?? (task.hasUsers() ? noDictionary : yield* sampleDictionary(io, readers, task.liveBytes, budget));
-  const [writer, packer] = [new BlockWriter(io), new BlockPacker(task.hasUsers)];
+    task.dictionary ??
+    (task.isolatesRows() ? noDictionary : yield* sampleDictionary(io, readers, task.liveBytes, budget));
+  const [writer, packer] = [new BlockWriter(io), new BlockPacker(task.isolatesRows)];
   const store = (entry: BlockEntry, stored: Bytes) => {
     for (const { bytes } of task.into.addBlock(entry, stored, dictionary)) output.raw(bytes, 0, bytes.length);
   };

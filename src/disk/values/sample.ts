@@ -13,7 +13,8 @@ import { Block } from './block.js';
 import { blockHeaderBytes, rowHeaderBytes } from './block-format.js';
 import { createDictionary, type Dictionary, noDictionary } from './dictionary.js';
 
-const dictionaryBytesMax = 64 << 10;
+/** With the part that crosses this size, a dictionary still fits into one frame. */
+const dictionaryBytesMax = 112 << 10;
 /** A part has the rows of one block, until it reaches the first size. A value is cut at the second. */
 const partBytes = { min: 1024, valueMax: 8 << 10 };
 /** A new dictionary must save this much, because blocks can be copied only between files with the same one. */

@@ -1,7 +1,12 @@
-/** The state of a rate limiter: a token bucket, stored as JSON in one key. A missing key is a full bucket. */
+/**
+ * The state of a rate limiter: a token bucket, stored as JSON in one key. A missing bucket is full.
+ *
+ * Limiters that share a name but not a rate have a bucket each, or the faster would refill the slower. The key holds
+ * the last writer's bucket at its top level, where clients of 0.9.0 expect the only one.
+ */
 import type { Pair } from '../../client/index.js';
 
-/** Options for `rateLimiter`. All processes that share a limiter should pass the same values. */
+/** Options for `rateLimiter`. Limiters share their tokens if they have the same name and the same options. */
 export interface RateLimiterOptions {
   /** How many tokens the bucket holds, which is the largest burst. */
   readonly limit: number;
@@ -18,12 +23,17 @@ export interface RateLimitResult {
   readonly retryAfterMs: number;
 }
 
-interface Stored {
+interface Usage extends RateLimiterOptions {
   /** The tokens that were missing from the bucket at `atMs`. */
   readonly used: number;
+}
+
+interface Stored extends Usage {
   readonly atMs: number;
   /** The key's lease lasts at least until this time. */
   readonly expiresAtMs: number;
+  /** The buckets of other rates that are not full. */
+  readonly others: readonly Usage[];
 }
 
 /**
@@ -47,14 +57,24 @@ export class Bucket {
   readonly #options: RateLimiterOptions;
   readonly #nowMs: number;
   readonly #expiresAtMs: number;
+  readonly #others: readonly Usage[];
   #used: number;
 
   constructor(pair: Pair | undefined, options: RateLimiterOptions, clock: SharedClock) {
-    const { used, atMs, expiresAtMs } = pair === undefined ? { used: 0, atMs: 0, expiresAtMs: 0 } : storedIn(pair);
+    const empty = { ...options, used: 0, atMs: 0, expiresAtMs: 0, others: [] };
+    const { atMs, expiresAtMs, others, ...last } = pair === undefined ? empty : storedIn(pair, options);
     this.#options = options;
     this.#nowMs = clock.nowMs(atMs);
     this.#expiresAtMs = pair?.lease ? expiresAtMs : 0;
-    this.#used = Math.max(0, used - ((this.#nowMs - atMs) * options.limit) / options.intervalMs);
+    const refilled = ({ limit, intervalMs, used }: Usage) => ({
+      limit,
+      intervalMs,
+      used: used - ((this.#nowMs - atMs) * limit) / intervalMs,
+    });
+    const all = [last, ...others].map(refilled).filter(({ used }) => used > 0);
+    const own = all.find(({ limit, intervalMs }) => limit === options.limit && intervalMs === options.intervalMs);
+    this.#used = own?.used ?? 0;
+    this.#others = all.filter((usage) => usage !== own);
   }
 
   take(cost: number): RateLimitResult {
@@ -66,22 +86,25 @@ export class Bucket {
   }
 
   /**
-   * Returns the value to store, and a TTL if it needs a new lease. The key must not expire before the bucket is full
+   * Returns the value to store, and a TTL if it needs a new lease. The key must not expire before its buckets are full
    * again. A lease lasts two intervals, so that a busy limiter needs only one per interval.
    */
   toWrite(): { readonly value: string; readonly ttlSeconds: number | undefined } {
-    const { intervalMs } = this.#options;
+    const others = this.#others;
+    const intervalMs = Math.max(this.#options.intervalMs, ...others.map((other) => other.intervalMs));
     const keepsLease = this.#expiresAtMs >= this.#nowMs + intervalMs;
     const ttlSeconds = Math.max(ttlSecondsMin, Math.ceil((2 * intervalMs) / 1000));
     const expiresAtMs = keepsLease ? this.#expiresAtMs : this.#nowMs + ttlSeconds * 1000;
-    const stored: Stored = { used: this.#used, atMs: this.#nowMs, expiresAtMs };
+    const stored: Stored = { ...this.#options, used: this.#used, atMs: this.#nowMs, expiresAtMs, others };
     return { value: JSON.stringify(stored), ttlSeconds: keepsLease ? undefined : ttlSeconds };
   }
 }
 
-function storedIn(pair: Pair): Stored {
-  const stored = pair.json<Stored | null>();
-  if (stored && Number.isFinite(stored.used) && [stored.atMs, stored.expiresAtMs].every(Number.isSafeInteger))
-    return stored;
+/** A client of 0.9.0 stores no rate, so its bucket counts as ours. */
+function storedIn(pair: Pair, rate: RateLimiterOptions): Stored {
+  const stored = { ...rate, others: [], ...pair.json<object | null>() } as unknown as Stored;
+  const isUsage = (usage: Usage) => Number.isFinite(usage?.used) && usage.limit > 0 && usage.intervalMs > 0;
+  const hasTimes = [stored.atMs, stored.expiresAtMs].every(Number.isSafeInteger);
+  if (hasTimes && Array.isArray(stored.others) && [stored, ...stored.others].every(isUsage)) return stored;
   throw new TypeError(`the key '${pair.key}' does not hold a rate limiter`);
 }

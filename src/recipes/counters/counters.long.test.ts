@@ -137,3 +137,17 @@ test('acquire waits for the refill, even if another clock was far ahead', async 
   await times(4, () => rateLimiter(client, 'ahead', { limit: 2, intervalMs: 200 }).acquire(1, { timeoutMs: 60_000 }));
   ok(performance.now() - startedMs >= 398);
 });
+
+test('limiters with one name and different rates keep their own limits', async () => {
+  await etcd.put('rates', JSON.stringify({ used: 1, atMs: Date.now(), expiresAtMs: 0 }));
+  const hourly = rateLimiter(etcd, 'rates', { limit: 3, intervalMs: hour });
+  const burst = rateLimiter(etcd, 'rates', { limit: 1000, intervalMs: 1 });
+  const allowed = [];
+  for (let at = 0; at < 4; at++, await sleep(3))
+    allowed.push([(await hourly.tryAcquire()).allowed, (await burst.tryAcquire()).allowed]);
+  deepEqual(
+    allowed,
+    [true, true, false, false].map((each) => [each, true]),
+  );
+  equal((await etcd.leases.status((await etcd.get('rates'))?.lease ?? 0n)).ttlSeconds, 2 * 3600);
+});

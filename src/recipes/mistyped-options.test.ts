@@ -60,3 +60,12 @@ test('a call without options rejects those that belong to its result, and unknow
     for (const name of ['ttlSeconds', 'EX'])
       throws(() => Reflect.apply(call, etcd, [...args, { [name]: 5 }]), new RegExp(`no option '${name}'`), call.name);
 });
+
+test('an interval and a start condition have no other properties', () => {
+  for (const name of ['missed', 'offset'])
+    throws(
+      () => schedule(etcd, 's', { everySeconds: 5, [name]: 'skip' }, unexpected),
+      new RegExp(`no option '${name}'`),
+    );
+  throws(() => queue(etcd, 'q', { startsWhen: untyped({ size: 5, orAfterMs: 5 }) }), /startsWhen must be/);
+});

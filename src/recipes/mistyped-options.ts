@@ -17,6 +17,10 @@ export const checkScheduleOptions = checkerFor('schedule', ['timeZone', 'missed'
   ...noToken,
 });
 
+export const checkIntervalOptions = checkerFor('the interval of a schedule', ['everySeconds'], {
+  'pass it in the options of schedule': ['timeZone', 'missed', 'ttlSeconds', 'signal', 'timeoutMs', 'delayMs'],
+});
+
 /** `ttlSeconds` would seem to set the retention. Beside `retentionSeconds`, it must be meant for another call. */
 function retentionChecker(callName: string) {
   const takes = ['retentionSeconds', 'schema'] as const;

@@ -71,5 +71,6 @@ export class StartGate {
 
 function isCondition(condition: StartCondition): boolean {
   if (typeof condition !== 'object' || condition === null) return condition === 'manual';
-  return 'size' in condition || 'item' in condition;
+  const names = Object.entries(condition).flatMap(([name, value]) => (value === undefined ? [] : name));
+  return names.length === 1 && (names[0] === 'size' || names[0] === 'item');
 }

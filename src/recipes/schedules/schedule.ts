@@ -12,7 +12,7 @@ import { checkOneOf } from '../../base/option-checks.js';
 import { anySignal } from '../../base/timers/any-signal.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
 import { invalidKeyError, markTimeoutAmbiguous } from '../error-context.js';
-import { checkScheduleOptions } from '../mistyped-options.js';
+import { checkIntervalOptions, checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { onNoSpace } from '../no-space.js';
 import { OrderedWrites } from '../ordered-writes.js';
@@ -177,6 +177,7 @@ function compileSchedule(when: ScheduleSpec, timeZone: string | undefined): (aft
   }
   if (typeof when !== 'object' || when === null)
     throw new TypeError(`a schedule must be a cron expression or { everySeconds }, not ${when}`);
+  checkIntervalOptions(when);
   const everyMs = when.everySeconds * 1000;
   if (!(everyMs >= 1)) throw new TypeError(`everySeconds must be 0.001 or more, not ${when.everySeconds}`);
   // Align runs to multiples of the interval, so that all processes compute the same times.

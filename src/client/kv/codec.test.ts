@@ -33,7 +33,9 @@ test('plain data is accepted', () => {
 });
 
 test('a value that its schema restores or drops is accepted', () => {
-  const codec = jsonCodec(schemaOf(({ at }: { at: Date }) => ({ at: new Date(at), id: randomUUID() })));
+  const codec = jsonCodec(
+    schemaOf(({ at, id = randomUUID() }: { at: Date; id?: string }) => ({ at: new Date(at), id })),
+  );
   const value = { at: new Date(7), unlisted: new Map() };
   deepEqual(codec.decode(codec.encode(value)).at, new Date(7));
 });
@@ -56,9 +58,6 @@ test('a loss is found wherever the schema moves it', () => {
   const moves = [(data: Tagged) => ({ data }), ({ tags }: Tagged) => [tags], ({ tags }: Tagged) => ({ n: tags.size })];
   for (const move of moves)
     throws(() => jsonCodec(schemaOf<Tagged, object>(move)).encode({ tags: new Set(['a']) }), /'tags' is an instance/);
-  const restore = (value: { at: Date; note: undefined }) => ({
-    data: { ...value, at: new Date(value.at) },
-    id: randomUUID(),
-  });
+  const restore = (value: { at: Date; note: undefined }) => ({ data: { ...value, at: new Date(value.at) } });
   doesNotThrow(() => jsonCodec(schemaOf(restore)).encode({ at: new Date(7), note: undefined }));
 });

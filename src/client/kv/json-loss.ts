@@ -1,9 +1,9 @@
 /** Finds the parts of a value that JSON would drop or change, such as a `Map`, a `Date` or `NaN`. */
-import { isDeepStrictEqual } from 'node:util';
+import { hasToJson, type Path } from './json-parts.js';
 
 /** A part of a value that would not survive JSON. */
 export interface Loss {
-  readonly path: readonly (string | number)[];
+  readonly path: Path;
   /** What the part is, such as `a Map`. */
   readonly what: string;
 }
@@ -32,8 +32,7 @@ function describeLoss(part: unknown): string | undefined {
   if (part === null || typeof part === 'string' || typeof part === 'boolean') return undefined;
   if (typeof part === 'number') return Number.isFinite(part) ? undefined : String(part);
   if (typeof part !== 'object') return part === undefined ? 'undefined' : `a ${typeof part}`;
-  const hasToJson = typeof (part as { readonly toJSON?: unknown }).toJSON === 'function';
-  if (!hasToJson && (Array.isArray(part) || !inheritsMembers(part))) return undefined;
+  if (!hasToJson(part) && (Array.isArray(part) || !inheritsMembers(part))) return undefined;
   return `an instance of ${part.constructor?.name || 'a class'}`;
 }
 
@@ -43,22 +42,4 @@ function inheritsMembers(object: object): boolean {
   // Do not compare with `Object.prototype`, because each `vm` context has its own.
   if (prototype === null || Object.getPrototypeOf(prototype) === null) return false;
   return Reflect.ownKeys(prototype).some((name) => name !== 'constructor') || inheritsMembers(prototype);
-}
-
-/** Returns the part of `value` at `path`, or undefined if there is none. */
-export function partAt(value: unknown, path: Loss['path']): unknown {
-  return path.reduce((part, name) => (part as Record<string, unknown> | null | undefined)?.[name], value);
-}
-
-const isContainer = (part: unknown): part is object =>
-  typeof part === 'object' && part !== null && describeLoss(part) === undefined;
-
-/** Whether `read` differs from `expected` in a part on which `expected` and `again`, two outputs of a schema, agree. */
-export function differsAtFixedPart(read: unknown, expected: unknown, again: unknown): boolean {
-  if (read === expected) return false;
-  if (!isContainer(read) || !isContainer(expected))
-    return !isDeepStrictEqual(read, expected) && isDeepStrictEqual(expected, again);
-  return Object.keys({ ...read, ...expected }).some((name) =>
-    differsAtFixedPart(partAt(read, [name]), partAt(expected, [name]), partAt(again, [name])),
-  );
 }

@@ -169,7 +169,7 @@ test('a collection has values of one type, which its schema checks', async () =>
   await users.put('ada', { name: 'Ada', age: '36' });
   const ada: User | undefined = (await users.get('ada'))?.value;
   deepEqual(ada, { name: 'Ada', age: 36 });
-  equal((await etcd.get('users/ada'))?.text(), '{"name":"Ada","age":"36"}');
+  equal((await etcd.get('users/ada'))?.text(), '{"name":"Ada","age":36}');
 
   const create = users.at('bob').version.equals(0);
   const made = await etcd

@@ -50,6 +50,11 @@ export class Pair<Value = Uint8Array> {
     return this.#value.decoded;
   }
 
+  /** @internal */
+  get isDecoded(): boolean {
+    return this.#value !== undefined;
+  }
+
   /** Returns the value as a string. */
   text(): string {
     return text(this.valueBytes as Bytes);

@@ -20,12 +20,12 @@ const schema: StandardSchema<{ to: string }, { to: string; isRead: true }> = {
   },
 };
 
-test('values are stored as they are given, and read as the schema returns them', async () => {
+test('values are stored and read as the schema returns them', async () => {
   const mails = queue(etcd, 'mails', { schema });
   await mails.add({ to: 'Zoë' });
   await using item = await mails.take();
   deepEqual(item.value, { to: 'Zoë', isRead: true });
-  equal(item.text(), '{"to":"Zoë"}');
+  equal(item.text(), '{"to":"Zoë","isRead":true}');
 });
 
 test('one invalid value keeps all of a call out', async () => {

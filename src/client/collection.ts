@@ -2,9 +2,13 @@
 import { kvService } from '../gen/api.js';
 import { abortableGenerator } from './abortable-iterator.js';
 import type { CallOptions } from './caller.js';
+import { type Attempt, conflict, untilCommitted } from './commit/attempt.js';
+import { Commit } from './commit/plan.js';
+import { Deadline } from './deadline.js';
 import { expiringPut, type PendingPut } from './kv/expiring-put.js';
 import { getMany, type NamedPairs } from './kv/get-many.js';
-import { isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
+import { bytesOf, isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
+import { checkLeaseOptions, keepsLease, type LeaseOptions } from './kv/lease-options.js';
 import { KeyRef, RangeRef } from './kv/operation.js';
 import { pagesOf } from './kv/pages.js';
 import { Pair } from './kv/pair.js';
@@ -27,16 +31,8 @@ import {
   rangeRequest,
   type TtlOptions,
 } from './kv/requests.js';
-import {
-  checkLeaseOptions,
-  keepsLease,
-  type LeaseOptions,
-  type Planner,
-  plannedPut,
-  putIfUnchanged,
-  rewrite,
-} from './kv/rewrite.js';
 import type { Space } from './kv/space.js';
+import { Txn } from './kv/txn.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
 import {
   checkCountOptions,
@@ -137,10 +133,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    */
   async put(key: Key, value: Written, options: PutOptions & TtlOptions & CallOptions = {}): Promise<PutResult<Read>> {
     const request = putRequest(this.space, this.space.span(key), value, options);
-    const { caller } = this.parts;
-    const response = await (options.ttlSeconds === undefined
-      ? caller.call(kvService.put, request, options)
-      : expiringPut(caller, request, options.ttlSeconds, options));
+    const { ttlSeconds } = options;
+    const response = await (ttlSeconds === undefined
+      ? this.parts.caller.call(kvService.put, request, options)
+      : expiringPut(this.parts, { ...request, ttlSeconds }, options));
     return putResult(this.space, response, response.header?.revision ?? 0);
   }
 
@@ -150,7 +146,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     if (await etcd.create('seats/12', 'ada')) console.log('yours');
    */
   async create(key: Key, value: Written, options?: UpdateOptions & CallOptions): Promise<PutResult<Read> | undefined> {
-    return this.putAt(key, 0, value, options ?? {});
+    checkUpdateOptions(options ?? {});
+    return this.putAt(key, 0, this.planUpdate(key, undefined, value, options ?? {}), options ?? {});
   }
 
   /**
@@ -167,21 +164,21 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   ): Promise<PutResult<Read> | undefined> {
     if (!(Number.isSafeInteger(old?.modRevision) && old.modRevision > 0))
       throw new TypeError('replace takes the pair that you have read, or its key and modRevision');
-    return this.putAt(old instanceof Pair ? old.keyBytes : old.key, old.modRevision, value, options ?? {});
+    checkUpdateOptions(options ?? {});
+    const key = old instanceof Pair ? old.keyBytes : old.key;
+    return this.putAt(key, old.modRevision, this.planUpdate(key, old, value, options ?? {}), options ?? {});
   }
 
-  /** Writes a value if its key has this `modRevision`, which is 0 for a key that does not exist. @internal */
+  /** Sends a put if its key has this `modRevision`, which is 0 for a key that does not exist. @internal */
   async putAt(
     key: Key,
     modRevision: number,
-    value: Written,
-    options: UpdateOptions & CallOptions,
+    put: PendingPut,
+    options: CallOptions,
   ): Promise<PutResult<Read> | undefined> {
-    checkUpdateOptions(options);
-    checkLeaseOptions(options);
-    const { parts, space } = this;
-    const put = plannedPut(space, key, value, { ...options, ignoreLease: keepsLease(modRevision > 0, options) });
-    return putIfUnchanged({ parts, space, key }, modRevision, put, options);
+    const ref = this.at(key);
+    const txn = new Txn<[], []>(this.parts, [ref.modRevision.equals(modRevision)], [], []).then(ref.putting(put));
+    return (await txn.commit(new Deadline(options).shared)).results[0];
   }
 
   /**
@@ -211,7 +208,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    * Atomically updates a value. The client reads the key, passes the pair to your function `change`, and writes the
    * value that `change` returns. If another client changes the key in the meantime, `change` is called again with the
    * key's latest pair. If `change` returns undefined, nothing is written. The key keeps its lease, unless you pass
-   * `ttlSeconds`, `lease` or `ignoreLease: false`.
+   * `ttlSeconds`, `lease` or `ignoreLease: false`. Stored fields that the schema does not know are kept too.
    *
    *     await users.update('ada', (old) => old && { ...old.value, name: 'Ada Lovelace' });
    */
@@ -229,15 +226,29 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     return this.rewrite(key, plan, options);
   }
 
-  /** Returns the put with which `update` replaces `old`. @internal */
-  planUpdate(key: Key, old: Pair<Read> | undefined, value: Written, options: UpdateOptions): PendingPut {
+  /** Returns the put that replaces `old`, which is undefined if the key does not exist. @internal */
+  planUpdate(key: Key, old: object | undefined, value: Written, options: UpdateOptions): PendingPut {
     checkLeaseOptions(options);
-    return plannedPut(this.space, key, value, { ...options, ignoreLease: keepsLease(old !== undefined, options) });
+    const ignoreLease = keepsLease(old !== undefined, options);
+    return this.at(bytesOf(key)).encodePut(value, { ...options, ignoreLease }, old instanceof Pair ? old : undefined);
   }
 
-  /** Like `update`, but each attempt chooses its own lease. @internal */
-  rewrite(key: Key, plan: Planner<Read>, options: CallOptions): Promise<PutResult<Read> | undefined> {
-    return rewrite({ parts: this.parts, space: this.space, key }, plan, options);
+  /** Like `update`, but each attempt chooses its own put. `yieldMsMax` limits the wait for other writers. @internal */
+  async rewrite(
+    key: Key,
+    plan: (old: Pair<Read> | undefined) => PendingPut | undefined | Promise<PendingPut | undefined>,
+    options: CallOptions,
+    yieldMsMax?: number,
+  ): Promise<PutResult<Read> | undefined> {
+    const ref = this.at(bytesOf(key));
+    const run = async (attempt: Attempt) => {
+      const old = await attempt.read(ref);
+      const put = await attempt.callBack(() => plan(old));
+      if (put === undefined) return undefined;
+      const outcome = await new Commit({ conditions: [], success: [ref.putting(put)], failure: [] }).run(attempt);
+      return outcome === conflict ? conflict : (outcome.results[0] as PutResult<Read>);
+    };
+    return untilCommitted(this.parts, options, run, yieldMsMax);
   }
 
   /** An object that all views of one client share, and no others. @internal */

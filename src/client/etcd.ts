@@ -49,9 +49,9 @@ export class Etcd extends Namespace implements AsyncDisposable {
   readonly #channel: ClosableCaller;
 
   constructor(channel: ClosableCaller, { namespace = '', ordered = false, interceptors }: EtcdOptions = {}) {
-    const intercepted = new InterceptingCaller(channel, interceptors);
-    const caller = new CallSiteCaller(ordered ? new OrderedReads(intercepted) : intercepted);
     const { monitor = new Monitor(), requestTimeoutMs = channelDefaults.requestTimeoutMs } = channel;
+    const intercepted = new InterceptingCaller(channel, interceptors);
+    const caller = new CallSiteCaller(ordered ? new OrderedReads(intercepted, requestTimeoutMs) : intercepted);
     const parts = {
       caller,
       monitor,

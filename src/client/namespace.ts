@@ -4,10 +4,12 @@ import type { CallOptions } from './caller.js';
 import type { ClientEvents, ClientListener, ConnectionState, Monitor } from './channel/monitor.js';
 import { channelDefaults } from './channel/options.js';
 import { Collection } from './collection.js';
+import { type Derivation, derivedOperation } from './commit/derived-operation.js';
 import type { EtcdError } from './errors.js';
 import { type CollectionOptions, IndexedCollection } from './indexes/indexed-collection.js';
 import { jsonCodec, type StandardSchema } from './kv/codec.js';
 import type { Key } from './kv/keys.js';
+import type { Operation } from './kv/operation.js';
 import { runStm, type Stm, type StmOptions } from './kv/stm.js';
 import type { IfStorable } from './kv/storable.js';
 import { Txn } from './kv/txn.js';
@@ -82,7 +84,7 @@ export class Namespace extends Collection {
   txn(): Txn;
   txn(unexpected: object = {}): Txn {
     checkNoOptions(unexpected);
-    return new Txn(this.parts.caller, [], [], []);
+    return new Txn(this.parts, [], [], []);
   }
 
   /**
@@ -96,7 +98,7 @@ export class Namespace extends Collection {
    *     });
    */
   stm<Result>(change: (stm: Stm) => Promise<Result> | Result, options: StmOptions = {}): Promise<Result> {
-    return runStm(() => this.txn(), change, options);
+    return runStm(this.parts, change, options);
   }
 
   /** Manages leases by ID. To grant a lease and keep it alive, use `lease`. */
@@ -141,6 +143,11 @@ export class Namespace extends Collection {
   election(name: string, unexpected: object = {}): Election {
     checkNoOptions(unexpected);
     return new Election(this, name);
+  }
+
+  /** Returns an operation that each commit plans anew. @internal */
+  derived<Input, Result>(derivation: Derivation<Input>, like?: Operation<unknown>): Operation<Result> {
+    return derivedOperation(derivation, like);
   }
 
   /** Makes `close` wait, up to the default request timeout, for work that must not be interrupted. @internal */

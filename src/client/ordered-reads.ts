@@ -7,6 +7,7 @@
 import type { Init, Method } from '../base/message-table.js';
 import type { RangeRequest, RequestOp, ResponseHeader, TxnRequest } from '../gen/api.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
+import { Deadline } from './deadline.js';
 import { EtcdError } from './errors.js';
 
 export class OrderedReads implements Caller {
@@ -14,7 +15,10 @@ export class OrderedReads implements Caller {
   /** The highest revision seen in a response. */
   #revision = 0;
 
-  constructor(inner: Caller) {
+  readonly #defaultTimeoutMs: number | undefined;
+
+  constructor(inner: Caller, defaultTimeoutMs?: number) {
+    this.#defaultTimeoutMs = defaultTimeoutMs;
     this.#inner = inner;
   }
 
@@ -25,6 +29,7 @@ export class OrderedReads implements Caller {
   ): Promise<Response> {
     const seenRevision = this.#revision;
     const linearizableRequest = linearizable(request as object) as Init<Request> | undefined;
+    const deadline = linearizableRequest && new Deadline(options ?? {}, this.#defaultTimeoutMs);
     try {
       const response = await this.#inner.call(method, request, options);
       const revision = this.#observe(response as object);
@@ -34,7 +39,7 @@ export class OrderedReads implements Caller {
       const isBehind = linearizableRequest !== undefined && cause instanceof EtcdError && cause.is('futureRevision');
       if (!isBehind) throw cause;
     }
-    const response = await this.#inner.call(method, linearizableRequest, options);
+    const response = await this.#inner.call(method, linearizableRequest, deadline?.remaining());
     const revision = this.#observe(response as object);
     // A linearizable read returns a lower revision only after a restore.
     if (revision < seenRevision) this.#revision = revision;

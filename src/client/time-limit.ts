@@ -33,12 +33,15 @@ export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undef
 }
 
 /** Shares one timeout among several calls. The returned function yields `options` with the remaining `timeoutMs`. */
-export function sharedDeadline<Options extends Limits>(options: Options): () => Options {
+export function sharedDeadline<Options extends Limits>(
+  options: Options,
+  nowMs = () => performance.now(),
+): () => Options {
   const { timeoutMs = 0 } = options;
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return () => options;
-  const deadlineMs = performance.now() + timeoutMs;
+  const deadlineMs = nowMs() + timeoutMs;
   return () => {
-    const remainingMs = Math.ceil(deadlineMs - performance.now());
+    const remainingMs = Math.ceil(deadlineMs - nowMs());
     if (remainingMs <= 0) throw EtcdError.of('contextDeadlineExceeded');
     return { ...options, timeoutMs: remainingMs };
   };

@@ -55,5 +55,6 @@ export function tracingChannel() {
   const unheard = { hasSubscribers: false };
   return { start: unheard, end: unheard, asyncStart: unheard, asyncEnd: unheard, error: unheard };
 }
-/** Shim for `node:crypto`. Only indexed collections hash, and the console has none. */
+/** Shim for `node:crypto`. The console's commands use no indexes, no `update` and no `ttlSeconds`, which need it. */
 export const createHash = readFileSync;
+export const randomInt = readFileSync;

@@ -9,11 +9,11 @@ import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../caller.js';
+import type { Remaining } from '../deadline.js';
 import { EtcdError, exceedsTxnLimits } from '../errors.js';
 import { KeyRef, type Operation } from '../kv/operation.js';
 import { pagesOf } from '../kv/pages.js';
 import type { Pair } from '../kv/pair.js';
-import type { Remaining } from '../kv/rewrite.js';
 import type { Space } from '../kv/space.js';
 import { type Entries, withDeadline } from './entries.js';
 import { type Term, termsMax } from './layout.js';
@@ -91,7 +91,7 @@ export async function addEntries<Read>(unpaced: Entries<Read>, remaining: Remain
     const puts = entries.puts(terms, record.keyBytes, { lease: record.lease });
     return chunksOf(puts).map((chunk) => entries.txn([unchanged]).then(...chunk));
   };
-  for await (const records of groupsOf(entries.caller, layout.records, '', remaining))
+  for await (const records of groupsOf(entries.parts.caller, layout.records, '', remaining))
     for (const chunk of chunksOf(records.flatMap(ifUnchanged))) await commitAll(entries, chunk, remaining);
   const markers = [...obstacles].flatMap(([index, known]) => (known.length === 0 ? [entries.at(index).put('')] : []));
   await commitAll(entries, markers, remaining);
@@ -110,7 +110,7 @@ export async function checkEntries<Read>(unpaced: Entries<Read>, remaining: Rema
   let duplicate: Error | undefined;
   for (const [name, { unique }] of layout.indexes) {
     let before: Term | undefined;
-    for await (const group of groupsOf(entries.caller, layout.space, `${name}/`, remaining)) {
+    for await (const group of groupsOf(entries.parts.caller, layout.space, `${name}/`, remaining)) {
       const records = await entries.recordsOf(group, {}, remaining);
       await commitAll(entries, group.filter((_, at) => records[at] === undefined).map(ifUnchanged), remaining);
       for (const [at, entry] of unique ? group.entries() : []) {

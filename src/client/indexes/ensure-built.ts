@@ -1,9 +1,8 @@
 /** Builds indexes for the first call that needs them. */
 import { abortable } from '../abortable.js';
+import type { Deadline, Remaining } from '../deadline.js';
 import { EtcdError } from '../errors.js';
 import { KeyRef } from '../kv/operation.js';
-import type { Remaining } from '../kv/rewrite.js';
-import type { ClientParts } from '../parts.js';
 import { perClient } from '../per-client.js';
 import { signalOf } from '../time-limit.js';
 import { addEntries, type Obstacle, obstacleOf } from './build.js';
@@ -32,13 +31,22 @@ export async function unbuiltOf<Read>(
 
 /** Throws unless these indexes have the entries of all records, apart from the one that the caller is `replacing`. */
 export async function ensureBuilt<Read>(
-  { parts, entries }: { readonly parts: ClientParts; readonly entries: Entries<Read> },
+  entries: Entries<Read>,
   names: readonly string[],
-  remaining: Remaining,
+  deadline: Deadline,
   replacing?: Uint8Array,
 ): Promise<void> {
-  const unbuilt = await unbuiltOf(entries, names, remaining);
-  if (unbuilt.length === 0) return;
+  const unbuilt = await unbuiltOf(entries, names, deadline.remaining);
+  if (unbuilt.length > 0) await deadline.excluding((remaining) => build(entries, unbuilt, remaining, replacing));
+}
+
+async function build<Read>(
+  entries: Entries<Read>,
+  unbuilt: readonly string[],
+  remaining: Remaining,
+  replacing?: Uint8Array,
+) {
+  const { parts } = entries;
   const matters = ({ index, key }: Obstacle) =>
     unbuilt.includes(index) && (replacing === undefined || Buffer.compare(key, replacing) !== 0);
   const { signal, timeoutMs, ...shared } = remaining();
@@ -54,10 +62,10 @@ export async function ensureBuilt<Read>(
     else obstacles.set(id, found);
     return found;
   };
-  const build = builds.get(id) ?? start().finally(() => builds.delete(id));
-  builds.set(id, build);
+  const running = builds.get(id) ?? start().finally(() => builds.delete(id));
+  builds.set(id, running);
   const { timeoutMs: leftMs } = remaining();
-  const found = await abortable(build, signalOf({ signal, timeoutMs: leftMs })).catch((cause: unknown) => {
+  const found = await abortable(running, signalOf({ signal, timeoutMs: leftMs })).catch((cause: unknown) => {
     if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
     const advice = 'call buildIndexes() as a user who may read the records and write the index';
     throw new Error(`index '${unbuilt[0]}' has not been built, and this user may not build it: ${advice}`, { cause });

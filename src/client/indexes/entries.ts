@@ -5,19 +5,20 @@
  * programs can leave entries stale, so a look-up needs the record to confirm an entry. Only an entry that its record
  * refutes is removed, or gives up its unique value.
  */
-import type { Bytes } from '../../base/bytes.js';
+import { concatBytes } from '../../base/bytes.js';
 import type { Caller } from '../caller.js';
+import type { Remaining } from '../deadline.js';
 import { EtcdError, exceedsTxnLimits } from '../errors.js';
 import type { Comparison } from '../kv/comparison.js';
-import type { PendingPut } from '../kv/expiring-put.js';
-import type { Keys } from '../kv/keys.js';
+import { bytesOf, type Key, type Keys } from '../kv/keys.js';
+import type { LeaseOptions } from '../kv/lease-options.js';
 import { KeyRef, type Operation, RangeRef } from '../kv/operation.js';
 import { pagesOf } from '../kv/pages.js';
 import type { Pair } from '../kv/pair.js';
 import { type ReadOptions, rangeRequest } from '../kv/requests.js';
-import type { LeaseOptions, Remaining } from '../kv/rewrite.js';
 import { Txn } from '../kv/txn.js';
 import { paced } from '../paced-caller.js';
+import type { ClientParts } from '../parts.js';
 import type { IndexLayout, Term } from './layout.js';
 import { UniqueIndexError } from './unique-index-error.js';
 
@@ -34,22 +35,24 @@ export interface FindOptions {
   readonly revision?: number | undefined;
   /** The maximum number of records to return. Default: all. */
   readonly limit?: number | undefined;
+  /** Returns only records whose keys come after this one. To get the next page, pass the last key of the one before. */
+  readonly after?: Key | undefined;
 }
 
 export class Entries<Read> {
   constructor(
-    readonly caller: Caller,
+    readonly parts: ClientParts,
     readonly layout: IndexLayout<Read>,
   ) {}
 
   /** Returns a view whose calls wait out rate limits. */
   paced(): Entries<Read> {
-    const { caller } = this;
-    return new Entries({ ...paced(caller), open: caller.open.bind(caller) }, this.layout);
+    const { caller } = this.parts;
+    return new Entries({ ...this.parts, caller: { ...paced(caller), open: caller.open.bind(caller) } }, this.layout);
   }
 
   txn(conditions: readonly Comparison[] = []): Txn {
-    return new Txn<[], []>(this.caller, conditions, [], []);
+    return new Txn<[], []>(this.parts, conditions, [], []);
   }
 
   /** A reference to a key among those of the indexes. */
@@ -77,34 +80,15 @@ export class Entries<Read> {
       .map((term) => this.at(layout.entryKey(term, old.keyBytes)).delete());
   }
 
-  /** Returns the terms of the record after a put that replaces `old`. Throws if it cannot be indexed. */
-  termsAfter(old: Pair<Read> | undefined, put: PendingPut): Term[] {
-    const { layout } = this;
-    if (!put.ignoreValue) return layout.termsOf(layout.records.codec.decode(put.value as Bytes));
-    return old === undefined ? [] : layout.termsOf(old.value);
-  }
-
-  /** Returns what must be committed with that put. */
-  async changesFor(old: Pair<Read> | undefined, put: PendingPut, terms: readonly Term[], remaining: Remaining) {
-    const key = (put.key as Bytes).subarray(this.layout.records.within.length);
-    const expiry = { lease: put.ignoreLease ? old?.lease : put.lease, ttlSeconds: put.ttlSeconds };
-    const unique = terms.filter((term) => term.unique);
-    const conditions = await Promise.all(unique.map((term) => this.requireFree(term, key, remaining)));
-    // A build can give a record more entries than a write may. Those that do not fit here are left stale.
-    const deletions = this.deletions(old, terms).slice(0, operationsMax - 1 - terms.length);
-    const operations = [...deletions, ...this.puts(terms, key, expiry)];
-    return { compare: conditions.map(({ compare }) => compare), success: operations.map(({ request }) => request) };
-  }
-
   /**
-   * Throws if a record other than `key` has this term. Otherwise returns a condition that holds until another record
+   * Throws if a record has this term, and is not `exempt`. Otherwise returns a condition that holds until another record
    * gets it. That works even if its entry exists already, because each write puts all entries of its record.
    */
-  async requireFree(term: Term, key: Uint8Array, remaining: Remaining): Promise<Comparison> {
+  async requireFree(term: Term, exempt: (key: Uint8Array) => boolean, remaining: Remaining): Promise<Comparison> {
     let revision = 0;
     for await (const page of this.pages({ prefix: term.prefix }, {}, remaining)) {
       revision = page.revision;
-      const others = page.entries.filter((entry) => Buffer.compare(this.layout.recordKeyOf(entry), key) !== 0);
+      const others = page.entries.filter((entry) => !exempt(this.layout.recordKeyOf(entry)));
       const holder = (await this.recordsOf(others, {}, remaining)).find((record) => record !== undefined);
       if (holder !== undefined) throw new UniqueIndexError(term.index, term.value, holder.key);
     }
@@ -112,28 +96,47 @@ export class Entries<Read> {
   }
 
   /** Returns the records that have a term, all at one revision. */
-  async find(term: Term, options: FindOptions, remaining: Remaining): Promise<Pair<Read>[]> {
-    const { revision } = options;
+  find(term: Term, options: FindOptions, remaining: Remaining): Promise<Pair<Read>[]> {
+    return this.#collect(term, options, remaining, (record) => record);
+  }
+
+  async count(term: Term, { revision }: FindOptions, remaining: Remaining): Promise<number> {
+    return (await this.#collect(term, { revision }, remaining, () => true)).length;
+  }
+
+  /** Starts over if the revision that it has chosen is compacted. */
+  async #collect<Kept>(
+    term: Term,
+    options: FindOptions,
+    remaining: Remaining,
+    keep: (record: Pair<Read>) => Kept,
+  ): Promise<Kept[]> {
+    const { revision, after } = options;
     const limit = options.limit || Number.POSITIVE_INFINITY;
-    const found: Pair<Read>[] = [];
+    const first = after === undefined ? new Uint8Array() : concatBytes([bytesOf(after, 'after'), new Uint8Array(1)]);
+    // A term's prefix ends with a slash, and `0` is the next character.
+    const range = { from: this.layout.entryKey(term, first), to: `${term.prefix.slice(0, -1)}0` };
+    const found: Kept[] = [];
     try {
-      for await (const page of this.pages({ prefix: term.prefix }, { revision }, remaining)) {
-        const records = await this.recordsOf(page.entries, { revision: page.revision }, remaining);
-        for (const [at, record] of records.entries())
-          if (record && this.layout.confirms(record, page.entries[at] as Pair) === true) found.push(record);
-        if (found.length >= limit) break;
-      }
+      // First read only as many records as are missing, because the others are needed only if an entry is stale.
+      for await (const page of this.pages(range, { revision }, remaining))
+        for (const entries of [page.entries.splice(0, limit - found.length), page.entries]) {
+          const records = await this.recordsOf(entries, { revision: page.revision }, remaining);
+          for (const [at, record] of records.entries())
+            if (record && this.layout.confirms(record, entries[at] as Pair) === true) found.push(keep(record));
+          if (found.length >= limit) return found.slice(0, limit);
+        }
     } catch (cause) {
       if (revision || !(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
-      return this.find(term, options, remaining);
+      return this.#collect(term, options, remaining, keep);
     }
-    return found.slice(0, limit);
+    return found;
   }
 
   /** Yields entries at one revision, in pages that fit into a transaction. An empty range yields one empty page. */
   async *pages(keys: Keys, read: ReadOptions, remaining: Remaining) {
     const { space } = this.layout;
-    const caller = withDeadline(this.caller, remaining);
+    const caller = withDeadline(this.parts.caller, remaining);
     for await (const { kvs, revision } of pagesOf(caller, rangeRequest(space.span(keys), read), remaining()))
       for (let at = 0; at === 0 || at < kvs.length; at += operationsMax)
         yield { entries: kvs.slice(at, at + operationsMax).map((stored) => space.pair(stored)), revision };

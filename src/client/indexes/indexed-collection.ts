@@ -1,26 +1,19 @@
 /** A collection that maintains indexes. Every write changes the entries in its own transaction, or throws. */
-import { equalBytes } from '../../base/bytes.js';
 import { checkerFor } from '../../base/call-options.js';
 import type { CallOptions } from '../caller.js';
-import { Collection, type UpdateOptions } from '../collection.js';
+import { Collection } from '../collection.js';
+import { Deadline, type Remaining } from '../deadline.js';
+import type { PendingPut } from '../kv/expiring-put.js';
 import { bytesOf, isOneKey, type Key, type KeyRange, type Keys } from '../kv/keys.js';
-import { KeyRef, RangeRef } from '../kv/operation.js';
+import type { KeyRef, Operation, RangeRef } from '../kv/operation.js';
 import type { Pair } from '../kv/pair.js';
-import {
-  type AttachOptions,
-  attachRequest,
-  type DeleteOptions,
-  type DeleteResult,
-  type PutOptions,
-  type PutResult,
-  type TtlOptions,
-} from '../kv/requests.js';
-import { type Companion, type Planner, plannedPut, type Remaining, remainingOf, rewrite } from '../kv/rewrite.js';
+import type { AttachOptions, DeleteOptions, DeleteResult, PutOptions, PutResult, TtlOptions } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import type { ClientParts } from '../parts.js';
 import { addEntries, checkEntries } from './build.js';
 import { ensureBuilt, unbuiltOf } from './ensure-built.js';
-import { Entries, type FindOptions, operationsMax } from './entries.js';
+import { Entries, type FindOptions } from './entries.js';
+import { IndexedKeyRef, IndexedRangeRef } from './indexed-refs.js';
 import { type Index, IndexLayout, type IndexValue } from './layout.js';
 
 /** Options for `collection`. */
@@ -29,11 +22,12 @@ export interface CollectionOptions<Value, Name extends string> {
   readonly indexes: Readonly<Record<Name, Index<Value>>>;
 }
 
-const checkFindOptions = checkerFor('find', ['limit', 'revision'], {
-  'it returns whole records in key order': [
-    ...(['keysOnly', 'sortBy', 'order'] as const),
-    ...(['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const),
-  ],
+const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const;
+const checkFindOptions = checkerFor('find', ['limit', 'after', 'revision'], {
+  'it returns whole records in key order': ['keysOnly', 'sortBy', 'order', ...filters],
+});
+const checkCountOptions = checkerFor('countBy', ['revision'], {
+  'it counts all records with the value': ['after', ...filters],
 });
 const checkBuildOptions = checkerFor('buildIndexes', [], { 'it indexes all current records': ['revision', 'limit'] });
 
@@ -41,15 +35,15 @@ const checkBuildOptions = checkerFor('buildIndexes', [], { 'it indexes all curre
  * A collection whose records can be found by value, as returned by `collection` with `indexes`. Each of its writes
  * changes the indexes in the same transaction, and index entries expire with their record.
  *
- * A write throws `UniqueIndexError` if another record has its value in a unique index. The references from `at` can be
- * read and compared, but their writes throw, because they would bypass the indexes.
+ * A write throws `UniqueIndexError` if another record has its value in a unique index. The references from `at` maintain
+ * the indexes too, in a transaction, an `stm` or the `done` of a queue's item.
  */
 export class IndexedCollection<Written, Read, Name extends string = string> extends Collection<Written, Read> {
   readonly #entries: Entries<Read>;
 
   constructor(parts: ClientParts, space: Space<Written, Read>, indexes: Readonly<Record<Name, Index<Read>>>) {
     super(parts, space);
-    this.#entries = new Entries(parts.caller, new IndexLayout(space, indexes));
+    this.#entries = new Entries(parts, new IndexLayout(space, indexes));
   }
 
   /**
@@ -57,17 +51,33 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
    * so it has that value even if another program has changed the collection.
    *
    *     const [ada] = await users.find('email', 'ada@example.com');
+   *     const nextPage = await users.find('team', 'math', { limit: 100, after: page.at(-1)?.key });
    */
   async find(index: Name, value: IndexValue, options: FindOptions & CallOptions = {}): Promise<Pair<Read>[]> {
     checkFindOptions(options);
-    const { limit = 0, revision } = options;
-    if (!(limit >= 0)) throw new TypeError(`limit must not be negative, but is ${limit}`);
+    const { limit = 0 } = options;
+    if (!(limit >= 0 && Math.floor(limit) === limit)) throw new TypeError(`limit must be a whole number, not ${limit}`);
     const term = this.#entries.layout.term(index, value);
-    const remaining = remainingOf(options);
-    if (!revision) await this.#ensureBuilt([index], remaining);
-    else if ((await unbuiltOf(this.#entries, [index], remaining, revision)).length > 0)
+    return this.#entries.find(term, options, await this.#whenBuilt(index, options));
+  }
+
+  /** Returns the number of records that `find` would return. It verifies each of them too, but keeps none in memory. */
+  async countBy(
+    index: Name,
+    value: IndexValue,
+    options: Pick<FindOptions, 'revision'> & CallOptions = {},
+  ): Promise<number> {
+    checkCountOptions(options);
+    const term = this.#entries.layout.term(index, value);
+    return this.#entries.count(term, options, await this.#whenBuilt(index, options));
+  }
+
+  async #whenBuilt(index: Name, options: FindOptions & CallOptions): Promise<Remaining> {
+    const [deadline, { revision }] = [new Deadline(options), options];
+    if (!revision) await ensureBuilt(this.#entries, [index], deadline);
+    else if ((await unbuiltOf(this.#entries, [index], deadline.remaining, revision)).length > 0)
       throw new RangeError(`index '${index}' was not built at revision ${revision}`);
-    return this.#entries.find(term, options, remaining);
+    return deadline.remaining;
   }
 
   /**
@@ -80,33 +90,20 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
    */
   async buildIndexes(options: CallOptions = {}): Promise<void> {
     checkBuildOptions(options);
-    const remaining = remainingOf(options);
+    const { remaining } = new Deadline(options);
     const [obstacle] = await addEntries(this.#entries, remaining);
     const problem = (await checkEntries(this.#entries, remaining)) ?? obstacle?.error;
     if (problem !== undefined) throw problem;
   }
 
-  #ensureBuilt(names: readonly string[], remaining: Remaining, replacing?: Uint8Array): Promise<void> {
-    return ensureBuilt({ parts: this.parts, entries: this.#entries }, names, remaining, replacing);
+  async #write<Result>(operation: Operation<Result>, options: CallOptions): Promise<Result> {
+    const { results } = await this.#entries.txn().then(operation).commit(new Deadline(options).shared);
+    return results[0] as Result;
   }
 
-  /** Reads the record first, because its entries must be deleted. @internal */
-  override async putAt(key: Key, modRevision: number, value: Written, options: UpdateOptions & CallOptions) {
-    // Reject an invalid value whatever the key's state. To `update`, undefined would mean "write nothing".
-    this.space.codec.encode(value);
-    return this.update(key, (old) => ((old?.modRevision ?? 0) === modRevision ? value : undefined), options);
-  }
-
-  /** @internal */
-  override rewrite(key: Key, plan: Planner<Read>, options: CallOptions): Promise<PutResult<Read> | undefined> {
-    const companion: Companion<Read> = async (old, put, remaining) => {
-      const terms = this.#entries.termsAfter(old, put);
-      // Without the build, a duplicate among the older records would go unnoticed.
-      const names = new Set(terms.filter(({ unique }) => unique).map(({ index }) => index));
-      await this.#ensureBuilt([...names], remaining, bytesOf(key));
-      return this.#entries.changesFor(old, put, terms, remaining);
-    };
-    return rewrite({ parts: this.parts, space: this.space, key, companion }, plan, options);
+  /** Takes the condition from the read that the indexes need anyway. @internal */
+  override putAt(key: Key, modRevision: number, put: PendingPut, options: CallOptions) {
+    return this.rewrite(key, (old) => ((old?.modRevision ?? 0) === modRevision ? put : undefined), options);
   }
 
   /** @internal */
@@ -115,8 +112,7 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
     value: Written,
     options: PutOptions & TtlOptions & CallOptions = {},
   ): Promise<PutResult<Read>> {
-    const put = plannedPut(this.space, key, value, options);
-    return (await this.rewrite(key, () => put, options)) as PutResult<Read>;
+    return this.#write(this.at(bytesOf(key)).put(value, options), options);
   }
 
   /** @internal */
@@ -125,8 +121,7 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
     lease: PutOptions['lease'],
     options: AttachOptions & CallOptions = {},
   ): Promise<PutResult<Read>> {
-    const put = attachRequest(this.space.span(key), lease, options);
-    return (await this.rewrite(key, () => put, options)) as PutResult<Read>;
+    return this.#write(this.at(bytesOf(key)).attach(lease, options), options);
   }
 
   /**
@@ -134,32 +129,7 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
    * the whole collection: with more than 127 records or entries, the call throws a `RangeError` and deletes nothing.
    */
   override async delete(keys: Keys, options: DeleteOptions & CallOptions = {}): Promise<DeleteResult<Read>> {
-    const entries = this.#entries;
-    const range = new RangeRef(this.space, keys);
-    const deletion = range.delete(options);
-    const [span, all] = [this.space.span(keys), this.space.span({ prefix: '' })];
-    const remaining = remainingOf(options);
-    if (equalBytes(span.key, all.key) && equalBytes(span.rangeEnd, all.rangeEnd)) {
-      const deletions = [...entries.layout.indexes.keys()].map((name) => entries.under(`${name}/`).delete());
-      const { results } = await entries
-        .txn()
-        .then(deletion, ...deletions)
-        .commit(remaining());
-      return results[0] as DeleteResult<Read>;
-    }
-    for (;;) {
-      const { pairs, more, revision } = await this.list(keys, { ...remaining(), limit: operationsMax - 1 });
-      const deletions = pairs.flatMap((pair) => entries.deletions(pair));
-      // A single record must be deletable, even if that leaves stale entries.
-      if (more || (pairs.length > 1 && deletions.length >= operationsMax))
-        throw new RangeError('the range and its index entries do not fit into one transaction: delete smaller ranges');
-      const unchanged = range.modRevision.lessThan(revision + 1);
-      const done = await entries
-        .txn([unchanged])
-        .then(deletion, ...deletions.slice(0, operationsMax - 1))
-        .commit(remaining());
-      if (done.succeeded) return done.results[0];
-    }
+    return this.#write(this.#refTo(keys).delete(options), options);
   }
 
   /** @internal */
@@ -167,14 +137,11 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
   /** @internal */
   override at(range: KeyRange): RangeRef<Written, Read>;
   override at(keys: Keys): KeyRef<Written, Read> | RangeRef<Written, Read> {
-    return isOneKey(keys)
-      ? Object.assign(new KeyRef(this.space, keys), { put: rejectWrite, attach: rejectWrite, delete: rejectWrite })
-      : Object.assign(new RangeRef(this.space, keys), { delete: rejectWrite });
+    return this.#refTo(keys);
   }
-}
 
-function rejectWrite(): never {
-  throw new TypeError(
-    "a transaction cannot write to an indexed collection: use the collection's put, update or delete",
-  );
+  #refTo(keys: Keys) {
+    const { layout } = this.#entries;
+    return isOneKey(keys) ? new IndexedKeyRef(this.space, keys, layout) : new IndexedRangeRef(this.space, keys, layout);
+  }
 }

@@ -45,29 +45,14 @@ test('every write changes the entries in the revision of its record, with its le
   deepEqual(await entriesIn('writes'), []);
 });
 
-test('no method of a collection is left that could bypass the indexes', async () => {
+test('no method of a collection is left that could bypass the indexes', () => {
   const reads = ['get', 'getMany', 'list', 'range', 'count', 'watch', 'follow', 'mirror'];
   const writes = ['put', 'attach', 'delete', 'at', 'rewrite', 'update', 'create', 'replace', 'putAt'];
   const others = ['constructor', 'clientId', 'planUpdate'];
   deepEqual(Object.getOwnPropertyNames(Collection.prototype).sort(), [...reads, ...writes, ...others].sort());
-  const users = usersIn('refs');
-  const ada = users.at('ada');
-  for (const write of [
-    () => ada.put({}),
-    () => ada.attach(1n),
-    () => ada.delete(),
-    () => users.at({ prefix: '' }).delete(),
-  ])
-    throws(write, /cannot write to an indexed collection/);
-  await rejects(
-    etcd.stm((stm) => stm.put(ada, {})),
-    /cannot write/,
-  );
-  await rejects(
-    etcd.stm((stm) => stm.delete(ada)),
-    /cannot write/,
-  );
-  ok((await etcd.txn().if(ada.version.equals(0)).then(ada.get()).commit()).succeeded);
+  const ada = usersIn('refs').at('ada');
+  for (const write of [ada.put({}), ada.attach(1n), ada.delete(), usersIn('refs').at({ prefix: '' }).delete()])
+    throws(() => write.request, /pass this operation to a transaction/);
 });
 
 test('one of many concurrent writers gets a unique value, until it gives it up', async () => {
@@ -161,4 +146,28 @@ test('invalid indexes, values and options are rejected', async () => {
   await rejects(users.find('name', 'a'), /no index 'name'/);
   await rejects(users.find('email', 'a', untyped({ order: 'descending' })), TypeError);
   equal(await users.count(), 0);
+});
+
+test('find pages by key, and countBy agrees with it', async () => {
+  const users = usersIn('pages');
+  const keys = Array.from({ length: 300 }, (_, at) => `${1000 + at}`);
+  await Promise.all([
+    ...keys.map((key) => users.put(key, { tags: ['x'] })),
+    users.put('other', { tags: ['x/', 'x0'] }),
+  ]);
+  await etcd.delete('pages/1001');
+  const pages: string[][] = [];
+  for (let after: string | undefined; pages.at(-1)?.length !== 0; after = pages.at(-1)?.at(-1))
+    pages.push(await keysOf(users.find('tags', 'x', { limit: 140, after })));
+  deepEqual([pages.map(({ length }) => length), pages.flat()], [[140, 140, 19, 0], keys.toSpliced(1, 1)]);
+  const { revision } = await users.delete('1000');
+  const counts = [users.countBy('tags', 'x'), users.countBy('tags', 'x', { revision: revision - 1 })];
+  deepEqual(await Promise.all([...counts, users.countBy('tags', 'none')]), [298, 299, 0]);
+});
+
+test('an index leaves out undefined and null, also in an array', async () => {
+  const by = (user: User) => [user.email, null, user.tags?.[0]];
+  const users = etcd.collection('sparse/', undefined, { indexes: { any: { by, unique: true } } });
+  await times(2, (at) => users.put(`${at}`, { email: `e${at}` }));
+  deepEqual(await keysOf(users.find('any', 'e1')), ['1']);
 });

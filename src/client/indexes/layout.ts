@@ -20,10 +20,10 @@ export type IndexValue = string | number | boolean;
 /** An index of a collection. */
 export interface Index<Value> {
   /**
-   * Returns the value that a record is found by, or an array of such values. With undefined or null, the record is not
-   * in this index. The result must depend only on the record. If you change this function, rename the index.
+   * Returns the value that a record is found by, or an array of such values. Undefined and null are left out of
+   * the index, also in an array. The result must depend only on the record. If you change this function, rename the index.
    */
-  readonly by: (value: Value) => IndexValue | readonly IndexValue[] | undefined | null;
+  readonly by: (value: Value) => IndexValue | undefined | null | readonly (IndexValue | undefined | null)[];
   /** Rejects a write with `UniqueIndexError` if another record has the same value. Default: false. */
   readonly unique?: boolean | undefined;
 }
@@ -77,7 +77,8 @@ export class IndexLayout<Read> {
   termsOf(value: Read, names: Iterable<string> = this.indexes.keys()): Term[] {
     const terms = new Map<string, Term>();
     for (const index of names)
-      for (const each of [this.indexes.get(index)?.by(value) ?? []].flat()) {
+      for (const each of [this.indexes.get(index)?.by(value)].flat()) {
+        if (each === undefined || each === null) continue;
         const term = this.term(index, each);
         terms.set(term.prefix, term);
       }

@@ -98,7 +98,7 @@ test('a put in an stm follows the earlier writes of its key', async () => {
   deepEqual(await Promise.all(['stm/twice', 'stm/deleted', 'stm/new'].map(ttlOf)), [60, 0, 0]);
 });
 
-test('each commit grants one lease for each TTL, and revokes those that it has not used', async () => {
+test('each commit grants one lease for each TTL, and revokes those that it has not used or has emptied', async () => {
   const before = (await etcd.leases.list()).length;
   const put = (key: string, ttlSeconds: number) => etcd.at(key).put('', { ttlSeconds });
   const txn = etcd.txn().then(put('a', 60), put('b', 60), put('c', 70)).else(put('a', 80));
@@ -108,7 +108,7 @@ test('each commit grants one lease for each TTL, and revokes those that it has n
   await txn.commit();
   notEqual((await read('a')).lease, lease);
   await rejects(txn.then(put('a', 90)).commit(), /duplicate key/);
-  for (let tries = 0; (await etcd.leases.list()).length !== before + 4; await sleep(20)) ok(tries++ < 500);
+  for (let tries = 0; (await etcd.leases.list()).length !== before + 2; await sleep(20)) ok(tries++ < 500);
 });
 
 test('getMany reads a long list at one revision, in batches that the cluster accepts', async () => {

@@ -9,10 +9,12 @@ import {
   type TxnRequest,
   type TxnResponse,
 } from '../../gen/api.js';
-import type { Caller, CallOptions } from '../caller.js';
+import type { CallOptions } from '../caller.js';
+import { Deadline } from '../deadline.js';
 import { EtcdError, isTooLarge } from '../errors.js';
 import { disposalMsMax } from '../lease/lease.js';
-import { sharedDeadline } from '../time-limit.js';
+import type { ClientParts } from '../parts.js';
+import { ttlLeasesOf } from './ttl-leases.js';
 
 /** A put in a transaction. If it has a TTL, the commit grants its lease. */
 export type PendingPut = Init<PutRequest> & { readonly ttlSeconds?: number | undefined };
@@ -24,48 +26,55 @@ export function operationsOf({ success = [], failure = [] }: Init<TxnRequest>): 
   return [...success, ...failure].flatMap((op) => (op.requestTxn ? operationsOf(op.requestTxn) : op));
 }
 
-/** Returns the operations that the cluster ran. */
-function appliedOperations({ success = [], failure = [] }: Init<TxnRequest>, response: TxnResponse): Operations {
-  return (response.succeeded ? success : failure).flatMap((op, at) =>
-    op.requestTxn ? appliedOperations(op.requestTxn, response.responses[at]?.responseTxn as TxnResponse) : op,
-  );
+/** A put that the cluster has run. */
+interface Applied {
+  readonly put: PendingPut;
+  readonly response: PutResponse;
+}
+
+function appliedPuts(
+  { success = [], failure = [] }: Init<TxnRequest>,
+  { succeeded, responses }: TxnResponse,
+): Applied[] {
+  return (succeeded ? success : failure).flatMap(({ requestTxn, requestPut }, at) => {
+    if (requestTxn) return appliedPuts(requestTxn, responses[at]?.responseTxn as TxnResponse);
+    return requestPut ? { put: requestPut, response: responses[at]?.responsePut as PutResponse } : [];
+  });
 }
 
 const ttlOf = ({ requestPut }: Init<RequestOp>) => (requestPut as PendingPut | undefined)?.ttlSeconds;
 
 const ttlsOf = (operations: Operations) => new Set(operations.flatMap((op) => ttlOf(op) ?? []));
 
-/** Maps TTLs to the leases that were granted for them. */
-type Granted = ReadonlyMap<number | undefined, bigint>;
+/** Gives a put the lease for its TTL, if it has one. */
+type Attach = (put: PendingPut) => PendingPut;
 
-function withLeases(txn: Init<TxnRequest>, granted: Granted): Init<TxnRequest> {
-  const attach = (op: Init<RequestOp>): Init<RequestOp> => {
-    if (op.requestTxn) return { requestTxn: withLeases(op.requestTxn, granted) };
-    const lease = granted.get(ttlOf(op));
-    return lease === undefined ? op : { requestPut: { ...op.requestPut, lease } };
+function withLeases(txn: Init<TxnRequest>, attach: Attach): Init<TxnRequest> {
+  const convert = (op: Init<RequestOp>): Init<RequestOp> => {
+    if (op.requestTxn) return { requestTxn: withLeases(op.requestTxn, attach) };
+    return op.requestPut ? { requestPut: attach(op.requestPut) } : op;
   };
-  return { ...txn, success: txn.success?.map(attach), failure: txn.failure?.map(attach) };
+  return { ...txn, success: txn.success?.map(convert), failure: txn.failure?.map(convert) };
 }
 
 export function expiringPut(
-  caller: Caller,
-  request: Init<PutRequest>,
-  ttlSeconds: number,
+  parts: ClientParts,
+  put: PendingPut & { readonly ttlSeconds: number },
   options: CallOptions,
 ): Promise<PutResponse> {
-  return writeWithLeases(caller, new Set([ttlSeconds]), options, async (granted, options) => ({
-    response: await caller.call(kvService.put, { ...request, lease: granted.get(ttlSeconds) }, options),
-    used: new Set([ttlSeconds]),
-  }));
+  return writeWithLeases(parts, new Set([put.ttlSeconds]), options, async (attach, options) => {
+    const response = await parts.caller.call(kvService.put, attach(put), options);
+    return { response, applied: [{ put, response }] };
+  });
 }
 
 /** Sends a transaction. Its puts with the same TTL share one lease, so their keys expire together. */
-export function sendTxn(caller: Caller, txn: Init<TxnRequest>, options: CallOptions): Promise<TxnResponse> {
+export function sendTxn(parts: ClientParts, txn: Init<TxnRequest>, options: CallOptions): Promise<TxnResponse> {
   const ttls = ttlsOf(operationsOf(txn));
-  if (ttls.size === 0) return caller.call(kvService.txn, txn, options);
-  return writeWithLeases(caller, ttls, options, async (granted, options) => {
-    const response = await caller.call(kvService.txn, withLeases(txn, granted), options);
-    return { response, used: ttlsOf(appliedOperations(txn, response)) };
+  if (ttls.size === 0) return parts.caller.call(kvService.txn, txn, options);
+  return writeWithLeases(parts, ttls, options, async (attach, options) => {
+    const response = await parts.caller.call(kvService.txn, withLeases(txn, attach), options);
+    return { response, applied: appliedPuts(txn, response) };
   });
 }
 
@@ -76,28 +85,47 @@ const isRejection = (cause: unknown): boolean =>
   (cause.is('requestTooLarge') || !isTooLarge(cause));
 
 /** Grants a lease for each TTL, calls `write`, and revokes the leases that certainly have no keys. */
-async function writeWithLeases<Response>(
-  caller: Caller,
+async function writeWithLeases<Response extends Pick<PutResponse, 'header'>>(
+  parts: ClientParts,
   ttls: ReadonlySet<number>,
   options: CallOptions,
-  write: (granted: Granted, options: CallOptions) => Promise<{ response: Response; used: ReadonlySet<number> }>,
+  write: (attach: Attach, options: CallOptions) => Promise<{ response: Response; applied: readonly Applied[] }>,
 ): Promise<Response> {
-  const nextOptions = sharedDeadline(options);
-  const granted = new Map<number, bigint>();
-  const revokeExcept = (used: ReadonlySet<number>) => {
+  const leases = ttlLeasesOf(parts);
+  const { remaining, shared } = new Deadline(options, parts.requestTimeoutMs);
+  const background = { ...shared, signal: undefined, timeoutMs: disposalMsMax };
+  const granted = new Map<number | undefined, bigint>();
+  const revokeExcept = (applied: readonly Applied[]) => {
     for (const [ttl, ID] of granted)
-      if (!used.has(ttl))
-        caller.call(leaseService.leaseRevoke, { ID }, { ...options, timeoutMs: disposalMsMax }).catch(() => {});
+      if (!applied.some(({ put }) => put.ttlSeconds === ttl))
+        parts.keeper.removals.add(parts.caller.call(leaseService.leaseRevoke, { ID }, background));
   };
+  // The previous pair names the lease that the key leaves. Asking for it needs permission to read.
+  const send = (asksPrevious: boolean) =>
+    write((put) => {
+      const lease = granted.get(put.ttlSeconds);
+      return lease === undefined ? put : { ...put, lease, prevKv: asksPrevious || put.prevKv };
+    }, remaining());
   try {
-    for (const ttl of ttls)
-      granted.set(ttl, (await caller.call(leaseService.leaseGrant, { TTL: Math.ceil(ttl) }, nextOptions())).ID);
-    const { response, used } = await write(granted, nextOptions());
-    revokeExcept(used);
+    for (const ttl of ttls) granted.set(ttl, await leases.grant(parts, ttl, remaining));
+    const { mayRead } = leases;
+    const { response, applied } = await send(mayRead).catch(async (cause: unknown) => {
+      if (!(mayRead && cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
+      const written = await send(false);
+      leases.mayRead = false;
+      return written;
+    });
+    revokeExcept(applied);
+    const moves = applied.flatMap(({ put, response }) => {
+      const [from, to] = [response.prevKv?.lease, granted.get(put.ttlSeconds)];
+      if (!put.prevKv) Object.assign(response, { prevKv: undefined });
+      return to === undefined ? [] : { key: put.key as Uint8Array, from, to };
+    });
+    leases.revokeReplaced(parts, moves, response.header?.revision ?? 0, background);
     return response;
   } catch (cause) {
     // If the write may have been applied, revoking would delete its keys.
-    if (isRejection(cause) && cause !== options.signal?.reason) revokeExcept(new Set());
+    if (isRejection(cause) && cause !== options.signal?.reason) revokeExcept([]);
     throw cause;
   }
 }

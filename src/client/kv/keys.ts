@@ -44,6 +44,9 @@ export function bytesOf(text: string | Uint8Array, what = 'a key'): Bytes {
   throw new TypeError(`${what} must be a string or bytes, not ${kindOf(text)}`);
 }
 
+/** Returns a key as a string with one character per byte, for use in maps. */
+export const idOf = (key: Uint8Array): string => Buffer.from(key).toString('latin1');
+
 function kindOf(value: unknown): string {
   if (value === null || value === undefined) return String(value);
   return Array.isArray(value) ? 'an array' : typeof value === 'object' ? 'an object' : `a ${typeof value}`;

@@ -1,10 +1,21 @@
 /** The operations and comparisons of transactions. */
+import type { Bytes } from '../../base/bytes.js';
 import type { Init } from '../../base/message-table.js';
-import type { DeleteRangeResponse, PutResponse, RangeResponse, RequestOp, ResponseOp } from '../../gen/api.js';
+import type {
+  DeleteRangeResponse,
+  KeyValue,
+  PutResponse,
+  RangeResponse,
+  RequestOp,
+  ResponseOp,
+} from '../../gen/api.js';
 import type { CallOptions } from '../caller.js';
+import type { Derivation } from '../commit/derived-operation.js';
+import type { Branches } from '../commit/plan.js';
+import type { Replaced } from './codec.js';
 import { createRevisionAt, leaseAt, modRevisionAt, type Property, valueAt, versionAt } from './comparison.js';
 import type { PendingPut } from './expiring-put.js';
-import type { Keys, Span } from './keys.js';
+import { idOf, type Keys, type Span } from './keys.js';
 import type { Pair } from './pair.js';
 import {
   type AttachOptions,
@@ -31,12 +42,12 @@ export interface Operation<Result> {
   readonly request: Init<RequestOp>;
   /** Decodes the result. `revision` is the revision of the transaction. */
   result(response: ResponseOp, revision: number): Result;
-  /**
-   * Set if the request depends on a read. Each commit then calls it, and sends the operation that it resolves to. The
-   * operations of one commit are called in order, with one `options` object that no other commit has.
-   * @internal
-   */
-  readonly prepare?: ((options: CallOptions) => Promise<Operation<Result>>) | undefined;
+  /** Set if the request depends on reads. Each attempt to commit then plans it anew. @internal */
+  readonly derivation?: Derivation;
+  /** For a derived operation, a plain one with the same options. @internal */
+  readonly like?: Operation<unknown> | undefined;
+  /** Set for a nested transaction. @internal */
+  readonly branches?: Branches;
   /** Rejects the options of a commit that this operation needs itself. By default, `request` shows which. @internal */
   rejectMisplaced?(options: CallOptions): void;
 }
@@ -88,18 +99,33 @@ class Ref<Written, Read> {
 
 /** A reference to a key, for use in transactions: `etcd.at('config/colour')`. */
 export class KeyRef<Written, Read> extends Ref<Written, Read> {
-  /** The full key as a string, with one character per byte. @internal */
-  get id(): string {
-    return Buffer.from(this.span.key).toString('latin1');
+  /** @internal */
+  get fullKey(): Bytes {
+    return this.span.key;
   }
 
-  /**
-   * Round-trips `value` through the codec, to return what a later read would see.
-   * @internal
-   */
-  readBack(value: Written): Read {
-    const { codec } = this.space;
-    return codec.decode(codec.encode(value));
+  /** The full key as a string, with one character per byte. @internal */
+  get id(): string {
+    return idOf(this.span.key);
+  }
+
+  /** @internal */
+  pairOf(stored: KeyValue): Pair<Read> {
+    return this.space.pair(stored);
+  }
+
+  /** Encodes a put. `old` is the pair that the value was derived from, if any. @internal */
+  encodePut(value: Written, options: PutOptions & TtlOptions, old?: Replaced): PendingPut {
+    return { ...putRequest(this.space, this.span, value, options, old), ttlSeconds: options.ttlSeconds };
+  }
+
+  /** Returns the operation for an encoded put. @internal */
+  putting(requestPut: PendingPut): Operation<PutResult<Read>> {
+    const { space } = this;
+    return {
+      request: { requestPut },
+      result: ({ responsePut }, revision) => putResult(space, responsePut as PutResponse, revision),
+    };
   }
 
   get(options: ReadOptions = {}): Operation<Pair<Read> | undefined> {
@@ -114,12 +140,7 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
   }
 
   put(value: Written, options: PutOptions & TtlOptions = {}): Operation<PutResult<Read>> {
-    const { space, span } = this;
-    const requestPut: PendingPut = { ...putRequest(space, span, value, options), ttlSeconds: options.ttlSeconds };
-    return {
-      request: { requestPut },
-      result: ({ responsePut }, revision) => putResult(space, responsePut as PutResponse, revision),
-    };
+    return this.putting(this.encodePut(value, options));
   }
 
   /**
@@ -127,11 +148,7 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
    * does not exist.
    */
   attach(lease: PutOptions['lease'], options: AttachOptions = {}): Operation<PutResult<Read>> {
-    const { space, span } = this;
-    return {
-      request: { requestPut: attachRequest(span, lease, options) },
-      result: ({ responsePut }, revision) => putResult(space, responsePut as PutResponse, revision),
-    };
+    return this.putting(attachRequest(this.span, lease, options));
   }
 }
 

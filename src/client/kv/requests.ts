@@ -20,6 +20,7 @@ import {
   checkReadOptions,
   rejectPrefixOption,
 } from '../mistyped-options.js';
+import type { Replaced } from './codec.js';
 import type { Span } from './keys.js';
 import type { Pair } from './pair.js';
 import type { Space } from './space.js';
@@ -93,7 +94,7 @@ export interface PutOptions {
 export interface TtlOptions {
   /**
    * Makes the key expire after this many seconds. The client grants a new lease, and does not renew it. The puts of one
-   * transaction that have the same TTL share that lease. This option cannot be combined with `lease` or `ignoreLease`.
+   * transaction that have the same TTL share that lease. A later write with `ttlSeconds` revokes it once it has no keys. This option cannot be combined with `lease` or `ignoreLease`.
    */
   readonly ttlSeconds?: number | undefined;
 }
@@ -177,13 +178,15 @@ export function putRequest<W>(
   span: Span,
   value: W,
   options: PutOptions & TtlOptions,
+  old?: Replaced,
 ): Init<PutRequest> {
+  const { codec } = space;
   checkPutOptions(options);
   checkTtl(options);
   const { lease, previous, ignoreValue, ignoreLease } = options;
   return {
     key: span.key,
-    value: ignoreValue ? noBytes : space.codec.encode(value),
+    value: ignoreValue ? noBytes : old && codec.encodeUpdate ? codec.encodeUpdate(value, old) : codec.encode(value),
     lease: idOf(lease),
     prevKv: previous,
     ignoreValue,

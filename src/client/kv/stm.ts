@@ -1,15 +1,20 @@
 /** Software transactional memory: optimistic transactions that are retried on conflict. */
+
+import type { Bytes } from '../../base/bytes.js';
 import { checkOneOf } from '../../base/option-checks.js';
 import type { CallOptions } from '../caller.js';
+import { type Attempt, conflict, untilCommitted } from '../commit/attempt.js';
+import { Commit } from '../commit/plan.js';
 import { EtcdError } from '../errors.js';
 import { checkDeleteOptions, checkStmGetOptions, checkStmOptions, checkStmPutOptions } from '../mistyped-options.js';
-import { sharedDeadline } from '../time-limit.js';
+import type { ClientParts } from '../parts.js';
 import type { Comparison } from './comparison.js';
-import type { KeyRef, Operation } from './operation.js';
+import type { PendingPut } from './expiring-put.js';
+import type { LeaseOptions } from './lease-options.js';
+import type { KeyRef } from './operation.js';
 import type { Pair } from './pair.js';
 import type { FilterOptions } from './requests.js';
-import type { LeaseOptions } from './rewrite.js';
-import type { Txn } from './txn.js';
+import { Txn } from './txn.js';
 
 /**
  * - `serializable`: all reads see one revision. The transaction commits only if none of the keys that it read or wrote
@@ -26,9 +31,6 @@ export interface StmOptions extends CallOptions {
   readonly isolation?: Isolation | undefined;
 }
 
-/** Overrides the options that `stm` may share with its puts, which `put` has already checked. */
-const optionsOfPuts = { ttlSeconds: undefined, lease: undefined, ignoreLease: undefined, previous: undefined };
-
 type AnyRef = KeyRef<never, unknown>;
 
 /** Reads and writes are tracked by `id`, which a range lacks. */
@@ -38,9 +40,10 @@ function checkIsKey(ref: Pick<AnyRef, 'id'>): void {
 }
 
 interface Write {
-  readonly operation: Operation<unknown>;
-  /** The value that later reads in the same transaction return. */
-  readonly value: unknown;
+  /** Undefined for a deletion. */
+  readonly put: PendingPut | undefined;
+  /** What later reads in the same transaction find. */
+  readonly pair: Pair<unknown> | undefined;
   readonly ref: AnyRef;
   /** The lease that the key has after this write. Undefined if it keeps the one that it had before the transaction. */
   readonly lease: LeaseOptions | undefined;
@@ -51,19 +54,24 @@ interface Write {
  * collection's `at`.
  */
 export class Stm {
-  readonly #newTxn: () => Txn;
-  /** The options for the next call. */
-  readonly #options: () => StmOptions;
+  readonly #attempt: Attempt;
+  readonly #options: StmOptions & LeaseOptions;
   readonly #isSerializable: boolean;
   readonly #reads = new Map<string, { readonly pair: Pair<unknown> | undefined; readonly unchanged: Comparison }>();
   readonly #writes = new Map<string, Write>();
   /** The revision of the first read. With `serializable`, later reads wait for it and use the same revision. */
   #firstRevision: Promise<number> | undefined;
 
-  constructor(txn: () => Txn, options: () => StmOptions) {
-    this.#newTxn = txn;
+  constructor(attempt: Attempt, options: StmOptions) {
+    this.#attempt = attempt;
     this.#options = options;
-    this.#isSerializable = options().isolation !== 'repeatableReads';
+    this.#isSerializable = options.isolation !== 'repeatableReads';
+  }
+
+  #getAll(refs: readonly AnyRef[], options: FilterOptions) {
+    const { parts, deadline } = this.#attempt;
+    const gets = refs.map((ref) => ref.get(options));
+    return new Txn<typeof gets, []>(parts, [], gets, []).commit(deadline.remaining());
   }
 
   /**
@@ -73,14 +81,13 @@ export class Stm {
   async get<Read>(ref: KeyRef<never, Read>, options: object = {}): Promise<Read | undefined> {
     checkIsKey(ref);
     checkStmGetOptions(options);
-    const written = this.#writes.get(ref.id);
-    const known = written ?? (this.#reads.get(ref.id) ?? (await this.#read(ref))).pair;
-    return known?.value as Read | undefined;
+    const { pair } = this.#writes.get(ref.id) ?? this.#reads.get(ref.id) ?? (await this.#read(ref));
+    return pair?.value as Read | undefined;
   }
 
   async #read(ref: AnyRef) {
     const revision = this.#isSerializable && this.#firstRevision !== undefined ? await this.#firstRevision : undefined;
-    const reading = this.#newTxn().then(ref.get({ revision })).commit(this.#options());
+    const reading = this.#getAll([ref], { revision });
     if (this.#firstRevision === undefined) {
       this.#firstRevision = reading.then((done) => done.revision);
       // Avoid an unhandled rejection. The `await` below throws the same error.
@@ -100,11 +107,13 @@ export class Stm {
     const { ttlSeconds, lease: id, ignoreLease } = options;
     const choosesLease = ttlSeconds !== undefined || id !== undefined || ignoreLease === false;
     const lease = choosesLease ? { ttlSeconds, lease: id, ignoreLease } : this.#writes.get(ref.id)?.lease;
-    const shared: StmOptions & LeaseOptions = this.#options();
+    const shared = this.#options;
     if (lease === undefined && (shared.ttlSeconds ?? shared.lease) !== undefined)
       throw new TypeError("stm has no options 'ttlSeconds' and 'lease': pass them to each put");
     const detaches = (ignoreLease ?? shared.ignoreLease) === false;
-    const write = { ref, operation: ref.put(value, lease), value: ref.readBack(value) };
+    const put = ref.encodePut(value, lease ?? {}, (this.#writes.get(ref.id) ?? this.#reads.get(ref.id))?.pair);
+    const unstored = { version: 0, createRevision: 0, modRevision: 0, lease: 0n };
+    const write = { ref, put, pair: ref.pairOf({ ...unstored, key: ref.fullKey, value: put.value as Bytes }) };
     this.#writes.set(ref.id, { ...write, lease: lease ?? (detaches ? {} : undefined) });
   }
 
@@ -112,7 +121,7 @@ export class Stm {
   delete(ref: AnyRef, options: object = {}): void {
     checkIsKey(ref);
     checkDeleteOptions(options);
-    this.#writes.set(ref.id, { ref, operation: ref.delete(), value: undefined, lease: {} });
+    this.#writes.set(ref.id, { ref, put: undefined, pair: undefined, lease: {} });
   }
 
   /** @internal */
@@ -124,56 +133,52 @@ export class Stm {
     const unread = writes.filter(({ ref, lease }) => lease === undefined && !this.#reads.has(ref.id));
     const found = await this.#modRevisionsOf(unread, revision);
     const conditions = [...this.#reads.values()].map(({ unchanged }) => unchanged);
+    const { contender } = this.#attempt;
+    for (const [id, { pair }] of this.#reads) contender.observe(id, pair?.modRevision ?? 0);
     for (const { ref } of writes) {
       const seen = found.get(ref.id);
+      if (!this.#reads.has(ref.id)) contender.observe(ref.id, seen ?? revision ?? 0);
       if (revision !== undefined)
         conditions.push(seen === undefined ? ref.modRevision.lessThan(revision + 1) : ref.modRevision.equals(seen));
       else if (seen !== undefined) conditions.push(seen === 0 ? ref.version.equals(0) : ref.version.greaterThan(0));
     }
-    const operations = writes.map(({ ref, operation, lease }) => {
+    const success = writes.map(({ ref, put, lease }) => {
+      if (put === undefined) return ref.delete();
       const exists = found.get(ref.id) || this.#reads.get(ref.id)?.pair;
-      return lease === undefined && exists ? keepingLease(operation) : operation;
+      return ref.putting(lease === undefined && exists ? { ...put, ignoreLease: true } : put);
     });
-    const { succeeded } = await this.#newTxn()
-      .if(...conditions)
-      .then(...operations)
-      .commit({ ...this.#options(), ...optionsOfPuts });
-    return succeeded;
+    const outcome = await new Commit({ conditions, success, failure: [] }).run(this.#attempt);
+    return outcome !== conflict && outcome.succeeded;
   }
 
   /** Maps each key to its `modRevision`, or to 0 if it does not exist. */
   async #modRevisionsOf(writes: readonly Write[], revision: number | undefined): Promise<Map<string, number>> {
     if (writes.length === 0) return new Map();
-    const read: FilterOptions = { revision, keysOnly: true };
-    const { results } = await this.#newTxn()
-      .then(...writes.map(({ ref }) => ref.get(read)))
-      .commit(this.#options());
+    const { results } = await this.#getAll(
+      writes.map(({ ref }) => ref),
+      { revision, keysOnly: true },
+    );
     return new Map(writes.map(({ ref }, at) => [ref.id, results[at]?.modRevision ?? 0]));
   }
 }
 
-const keepingLease = (put: Operation<unknown>): Operation<unknown> => ({
-  ...put,
-  request: { requestPut: { ...put.request.requestPut, ignoreLease: true } },
-});
-
 /** Reruns `change` until it commits without a conflict. */
 export async function runStm<Result>(
-  txn: () => Txn,
+  parts: ClientParts,
   change: (stm: Stm) => Promise<Result> | Result,
   options: StmOptions,
 ): Promise<Result> {
   checkStmOptions(options);
   checkOneOf('isolation', options.isolation ?? 'serializable', ['serializable', 'repeatableReads']);
-  const nextOptions = sharedDeadline(options);
-  for (;;) {
-    const stm = new Stm(txn, nextOptions);
+  return untilCommitted(parts, options, async (attempt) => {
+    const stm = new Stm(attempt, options);
     try {
-      const result = await change(stm);
-      if (await stm.commit()) return result;
+      const result = await attempt.callBack(() => change(stm));
+      return (await stm.commit()) ? result : conflict;
     } catch (cause) {
       // Retry if the first read's revision was compacted during the attempt.
-      if (!(cause instanceof EtcdError && cause.is('compacted'))) throw cause;
+      if (cause instanceof EtcdError && cause.is('compacted')) return conflict;
+      throw cause;
     }
-  }
+  });
 }

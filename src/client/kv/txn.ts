@@ -1,13 +1,15 @@
 /** Transactions: conditional operations that are applied atomically. */
 import type { Init } from '../../base/message-table.js';
 import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../gen/api.js';
-import type { Caller, CallOptions } from '../caller.js';
+import type { CallOptions } from '../caller.js';
+import { untilCommitted } from '../commit/attempt.js';
+import { type Branches, Commit, hasDerived } from '../commit/plan.js';
 import { checkCommitOptions } from '../mistyped-options.js';
+import type { ClientParts } from '../parts.js';
 import type { Comparison } from './comparison.js';
 import { operationsOf, type PendingPut, sendTxn } from './expiring-put.js';
 import type { Operation } from './operation.js';
 import type { PutOptions, ReadOptions, TtlOptions } from './requests.js';
-import { remainingOf } from './rewrite.js';
 import { TxnStep } from './txn-step.js';
 
 type Operations = readonly Operation<unknown>[];
@@ -40,10 +42,11 @@ export type TxnResult<Then extends Operations, Else extends Operations> =
 export class Txn<Then extends Operations = [], Else extends Operations = []>
   implements Operation<TxnResult<Then, Else>>
 {
-  readonly #caller: Caller;
+  readonly #parts: ClientParts;
   readonly #compare: readonly Comparison[];
   readonly #then: Then;
   readonly #else: Else;
+  readonly #branches: Branches;
   #step = new TxnStep();
 
   static {
@@ -62,18 +65,19 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     }
   }
 
-  constructor(caller: Caller, compare: readonly Comparison[], then: Then, otherwise: Else) {
-    this.#caller = caller;
+  constructor(parts: ClientParts, compare: readonly Comparison[], then: Then, otherwise: Else) {
+    this.#parts = parts;
     this.#compare = compare;
     this.#then = then;
     this.#else = otherwise;
+    this.#branches = { conditions: compare, success: then, failure: otherwise };
   }
 
   /** Returns a transaction that also has these conditions. All of them must hold. */
   if(...conditions: readonly Comparison[]): Txn<Then, Else> {
     if (!conditions.every((condition) => condition?.compare !== undefined))
       throw new TypeError("if takes conditions, such as etcd.at('key').version.equals(0), as separate arguments");
-    return this.#next('if', new Txn(this.#caller, [...this.#compare, ...conditions], this.#then, this.#else));
+    return this.#next('if', new Txn(this.#parts, [...this.#compare, ...conditions], this.#then, this.#else));
   }
 
   /** Returns a transaction that also runs these operations if all conditions hold, or if there are no conditions. */
@@ -82,14 +86,14 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     if (typeof operations[1] === 'function') throw new TypeError('a transaction was awaited without commit()');
     Txn.#adopt('then', operations);
     const all: [...Then, ...Next] = [...this.#then, ...operations];
-    return this.#next('then', new Txn(this.#caller, this.#compare, all, this.#else));
+    return this.#next('then', new Txn(this.#parts, this.#compare, all, this.#else));
   }
 
   /** Returns a transaction that also runs these operations if any condition fails. */
   else<Next extends Operations>(...operations: Next): Txn<Then, [...Else, ...Next]> {
     Txn.#adopt('else', operations);
     const all: [...Else, ...Next] = [...this.#else, ...operations];
-    return this.#next('else', new Txn(this.#caller, this.#compare, this.#then, all));
+    return this.#next('else', new Txn(this.#parts, this.#compare, this.#then, all));
   }
 
   static #adopt(method: string, operations: Operations): void {
@@ -105,20 +109,22 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
     return next;
   }
 
-  /** Sends the transaction. You can commit it again. */
+  /**
+   * Sends the transaction. You can commit it again.
+   *
+   * Writes of indexed records and the results of `adding` depend on reads. The client makes those first, and starts over
+   * if another write comes between. The timeout covers all of that, and only your conditions decide `succeeded`.
+   */
   async commit(options: CallOptions = {}): Promise<TxnResult<Then, Else>> {
     this.#step.markUsed();
     this.checkOptions(options);
     // The missing step may be another branch that is committed in the same tick, as with `Promise.all`.
     if (this.#step.hasLooseEnds) await undefined;
-    if (this.prepare !== undefined) {
-      this.#checkSteps();
-      // Pass on only the options of a call, because others, such as `keysOnly`, would change the operations' reads.
-      const remaining = remainingOf(options);
-      const branches = await this.#prepareBranches({ ...remaining() });
-      return new Txn(this.#caller, this.#compare, ...branches).commit(remaining());
+    if (hasDerived(this.branches)) {
+      const commit = new Commit(this.#branches);
+      return (await untilCommitted(this.#parts, options, (attempt) => commit.run(attempt))) as TxnResult<Then, Else>;
     }
-    const response = await sendTxn(this.#caller, this.#message(), options);
+    const response = await sendTxn(this.#parts, this.#message(), options);
     return this.#result(response, response.header?.revision ?? 0);
   }
 
@@ -131,28 +137,15 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   /** @internal */
   rejectMisplaced(options: CallOptions): void {
     for (const operation of [...this.#then, ...this.#else])
-      if (operation.rejectMisplaced === undefined) rejectMisplacedOptions(operation.request, options);
-      else operation.rejectMisplaced(options);
+      if (operation.rejectMisplaced !== undefined) operation.rejectMisplaced(options);
+      else if (operation.derivation === undefined || operation.like !== undefined)
+        rejectMisplacedOptions((operation.like ?? operation).request, options);
   }
 
   /** @internal */
-  get prepare(): Operation<TxnResult<Then, Else>>['prepare'] {
-    const needsRead = ({ prepare }: Operation<unknown>) => prepare !== undefined;
-    if (!this.#then.some(needsRead) && !this.#else.some(needsRead)) return undefined;
-    return async (options) => {
-      this.#checkSteps();
-      const txn = new Txn(this.#caller, this.#compare, ...(await this.#prepareBranches(options)));
-      return { request: txn.request, result: txn.result.bind(txn) };
-    };
-  }
-
-  async #prepareBranches(options: CallOptions): Promise<[Then, Else]> {
-    const prepared = async (branch: Operations) => {
-      // Await only the results of `prepare`, because a promise would call the `then` of a nested transaction.
-      const replacements = await Promise.all(branch.map((operation) => operation.prepare?.(options)));
-      return branch.map((operation, at) => replacements[at] ?? operation);
-    };
-    return (await Promise.all([prepared(this.#then), prepared(this.#else)])) as unknown as [Then, Else];
+  get branches(): Branches {
+    this.#checkSteps();
+    return this.#branches;
   }
 
   get request(): Init<RequestOp> {

@@ -5,8 +5,9 @@
  * not at all. It is sent again only after a conflict, so no call takes effect twice.
  */
 import { setMaxListeners } from 'node:events';
+import { checkMilliseconds } from '../../base/option-checks.js';
+import { timerMsMax } from '../../base/timers/timer-limit.js';
 import { type CallOptions, EtcdError, type Namespace, type Pair, type UpdateOptions } from '../../client/index.js';
-import { timeoutSignalOf } from '../time-limit.js';
 
 export type Write = { readonly value: string } & UpdateOptions;
 
@@ -28,6 +29,7 @@ export interface BatchedKey<Input, Result> {
 
 interface Call<Input, Result> {
   readonly input: Input;
+  readonly deadlineMs: number;
   /** Whether a write that includes this call may have been sent. */
   isSent: boolean;
   settle(result: Result | Error): void;
@@ -39,28 +41,34 @@ class Batch<Input, Result> {
   /** Aborts when all callers have left a batch that is in flight. */
   #abandoned: AbortController | undefined;
 
-  add(input: Input, signal: AbortSignal | undefined, userSignal: AbortSignal | undefined): Promise<Result> {
+  add(input: Input, etcd: Namespace, { signal, timeoutMs = etcd.requestTimeoutMs }: CallOptions): Promise<Result> {
     return new Promise((resolve, reject) => {
-      const leave = () => {
-        const reason: unknown = signal?.reason;
-        const isAmbiguous = call.isSent && reason instanceof EtcdError && reason !== userSignal?.reason;
-        call.fail(isAmbiguous ? reason.here({ isOutcomeUnknown: true }) : reason);
+      const leave = (reason: unknown) => {
+        call.fail(reason);
         this.#calls.delete(call);
         if (this.#calls.size === 0) this.#abandoned?.abort();
       };
+      const abort = () => leave(signal?.reason);
+      const timeOut = () => {
+        const { lastError: cause } = etcd;
+        leave(EtcdError.of('contextDeadlineExceeded', { isOutcomeUnknown: call.isSent, ...(cause && { cause }) }));
+      };
+      const timer = timeoutMs === 0 || timeoutMs > timerMsMax ? undefined : setTimeout(timeOut, timeoutMs);
       const end = (finish: () => void) => {
-        signal?.removeEventListener('abort', leave);
+        clearTimeout(timer);
+        signal?.removeEventListener('abort', abort);
         finish();
       };
       const call: Call<Input, Result> = {
         input,
+        deadlineMs: performance.now() + (timeoutMs || Number.POSITIVE_INFINITY),
         isSent: false,
         settle: (result) => end(() => (result instanceof Error ? reject(result) : resolve(result))),
         fail: (cause) => end(() => reject(cause)),
       };
       this.#calls.add(call);
       if (signal !== undefined) setMaxListeners(0, signal);
-      signal?.addEventListener('abort', leave);
+      signal?.addEventListener('abort', abort);
     });
   }
 
@@ -84,7 +92,10 @@ class Batch<Input, Result> {
       return etcd.planUpdate(key, old, value, leaseOptions);
     };
     try {
-      await etcd.rewrite(key, plan, callOptions);
+      const firstDeadlineMs = this.#calls
+        .values()
+        .reduce((ms, call) => Math.min(ms, call.deadlineMs), Number.POSITIVE_INFINITY);
+      await etcd.rewrite(key, plan, callOptions, (firstDeadlineMs - performance.now()) / 2);
       for (const [at, call] of calls.entries()) call.settle(results[at] as Result | Error);
     } catch (cause) {
       for (const call of this.#calls) call.fail(cause);
@@ -104,15 +115,9 @@ export async function batched<Input, Result>(
   const { etcd, key, settings } = target;
   const { endpoint, requireLeader, token, headers } = options;
   options.signal?.throwIfAborted();
-  const signal = timeoutSignalOf(etcd, options);
-  // A batch of calls that have their own timeouts has none, and lasts until the last of them leaves.
-  const shared = {
-    endpoint,
-    requireLeader,
-    token,
-    headers,
-    timeoutMs: options.timeoutMs === undefined ? undefined : 0,
-  };
+  checkMilliseconds('timeoutMs', options.timeoutMs ?? 0);
+  // Each call has its own timeout, and a batch lasts until the last of its calls leaves.
+  const shared = { endpoint, requireLeader, token, headers, timeoutMs: 0 };
   const id = JSON.stringify([etcd.at(key).id, settings, shared]);
   const queues = gathering.get(etcd.clientId) ?? new Map();
   gathering.set(etcd.clientId, queues);
@@ -129,5 +134,5 @@ export async function batched<Input, Result>(
   };
   // Let the other calls of this tick join the first batch.
   if (isIdle) queueMicrotask(() => void drain());
-  return queue.next.add(input, signal, options.signal);
+  return queue.next.add(input, etcd, options);
 }

@@ -1,9 +1,11 @@
 /** Counters: an integer in one key, as decimal text. */
-import type { CallOptions, Namespace, Pair, ReadOptions, UpdateOptions } from '../../client/index.js';
+import type { CallOptions, Namespace, Operation, Pair, ReadOptions, UpdateOptions } from '../../client/index.js';
 import { withErrorContext } from '../error-context.js';
 import { checkedName } from '../names.js';
 import { batched, type Write } from './batch.js';
-import { checkCounterAddOptions, checkCounterOptions } from './mistyped-options.js';
+import { checkCounterAddingOptions, checkCounterAddOptions, checkCounterOptions } from './mistyped-options.js';
+
+type LeaseOptions = Omit<UpdateOptions, 'previous'>;
 
 /** A counter, as returned by `counter`. */
 export interface Counter {
@@ -18,6 +20,13 @@ export interface Counter {
    * therefore count it twice. Any other error means that it was not added.
    */
   add(amount?: number, options?: Omit<UpdateOptions, 'previous'> & CallOptions): Promise<number>;
+  /**
+   * Returns an operation that adds an integer if, and only if, its branch of a transaction runs. It can also be passed
+   * to the `done` of a queue's item. Its result is the new value. Several additions to one counter become one write.
+   *
+   *     await etcd.txn().if(seat.version.equals(0)).then(seat.put('ada'), sold.adding(1)).commit();
+   */
+  adding(amount?: number, options?: Omit<UpdateOptions, 'previous'>): Operation<number>;
   /** Returns the value, which is 0 if the key does not exist. */
   get(options?: ReadOptions & CallOptions): Promise<number>;
 }
@@ -37,39 +46,74 @@ export function counter(etcd: Namespace, name: string, unexpected: object = {}):
     if (/^-?\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
     throw new TypeError(`${description}: its key holds ${JSON.stringify(text.slice(0, 40))}, not a safe integer`);
   };
+  const sum = (value: number, amount: number) =>
+    Number.isSafeInteger(value + amount)
+      ? value + amount
+      : new RangeError(`${description}: ${value} + ${amount} is not a safe integer`);
+  /** Throws now, so that an invalid call cannot fail the others that share its write. */
+  const checked = (amount: number, { ttlSeconds, lease, ignoreLease }: LeaseOptions) => {
+    if (!Number.isSafeInteger(amount)) throw new TypeError(`${description}: cannot add ${amount}, only an integer`);
+    const leaseOptions = { ttlSeconds, lease, ignoreLease };
+    return { amount, leaseOptions, leaseId: etcd.planUpdate(key, undefined, '', leaseOptions).lease };
+  };
+  const putOf = async (value: number, old: Pair | undefined, leaseOptions: LeaseOptions, options: CallOptions) => {
+    const { ttlSeconds } = leaseOptions;
+    const expiry = ttlSeconds === undefined ? leaseOptions : await expiryOf(etcd, old, ttlSeconds, options);
+    return { value: String(value), ...expiry } satisfies Write;
+  };
   return {
     async add(amount = 1, options = {}) {
       checkCounterAddOptions(options);
-      if (!Number.isSafeInteger(amount)) throw new TypeError(`${description}: cannot add ${amount}, only an integer`);
-      const { ttlSeconds, lease, ignoreLease } = options;
-      const leaseOptions = { ttlSeconds, lease, ignoreLease };
-      const writeOf = async (value: number, old: Pair | undefined, callOptions: CallOptions): Promise<Write> => ({
-        value: String(value),
-        ...(ttlSeconds === undefined ? leaseOptions : await expiryOf(etcd, old, ttlSeconds, callOptions)),
-      });
+      const { leaseOptions, leaseId } = checked(amount, options);
       const fold = (old: Pair | undefined, amounts: readonly number[], callOptions: CallOptions) => {
         let value = valueIn(old);
         const results = amounts.map((each) => {
-          if (!Number.isSafeInteger(value + each))
-            return new RangeError(`${description}: ${value} + ${each} is not a safe integer`);
-          value += each;
-          return value;
+          const result = sum(value, each);
+          if (typeof result === 'number') value = result;
+          return result;
         });
         const isChanged = results.some((result) => typeof result === 'number');
-        return { results, write: isChanged ? writeOf(value, old, callOptions) : undefined };
+        return { results, write: isChanged ? putOf(value, old, leaseOptions, callOptions) : undefined };
       };
-      // Building the put rejects invalid options now, so that they cannot fail the other calls of a batch.
-      const put = etcd.planUpdate(key, undefined, '', leaseOptions);
-      const settings = ['counter', ttlSeconds, String(put.lease), ignoreLease];
+      const settings = ['counter', leaseOptions.ttlSeconds, String(leaseId), leaseOptions.ignoreLease];
       return withErrorContext(description, batched({ etcd, key, settings, fold }, amount, options));
+    },
+    adding(amount = 1, options = {}) {
+      checkCounterAddingOptions(options);
+      const [ref, input] = [etcd.at(key), checked(amount, options)];
+      return etcd.derived(
+        {
+          group: `counter ${ref.id}`,
+          input,
+          needsPath: true,
+          async plan(inputs, attempt) {
+            const old = await attempt.read(ref);
+            let value = valueIn(old);
+            const results = inputs.map((each) => {
+              const result = sum(value, each.amount);
+              if (typeof result !== 'number') throw result;
+              value = result;
+              return result;
+            });
+            const leaseOptions = inputs.map((each) => each.leaseOptions).findLast(choosesLease) ?? {};
+            const { value: text, ...expiry } = await putOf(value, old, leaseOptions, attempt.deadline.remaining());
+            const put = ref.putting(etcd.planUpdate(key, old, text, expiry));
+            return results.map((result, at) => ({ operations: at === 0 ? [put] : [], result: () => result }));
+          },
+        },
+        ref.put('', input.leaseOptions),
+      );
     },
     get: async (options) => valueIn(await withErrorContext(description, etcd.get(key, options))),
   };
 }
 
+const choosesLease = ({ ttlSeconds, lease, ignoreLease }: LeaseOptions) =>
+  ttlSeconds !== undefined || lease !== undefined || ignoreLease === false;
+
 /**
- * Returns the lease options that keep a key for at least `ttlSeconds`. A replaced lease stays until it expires, so one
- * for each write would fill the cluster. Instead, a lease is granted 1% longer, and kept while enough of it is left.
+ * Returns the lease options that keep a key for at least `ttlSeconds`. Granting and revoking a lease for each addition
+ * would triple the writes. Instead, a lease is granted 1% longer, and kept while enough of it is left.
  */
 async function expiryOf(etcd: Namespace, old: Pair | undefined, ttlSeconds: number, options: CallOptions) {
   const grantedSeconds = Math.ceil(ttlSeconds) + Math.ceil(ttlSeconds / 100);

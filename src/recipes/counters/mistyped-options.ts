@@ -3,9 +3,16 @@ import { checkerFor, leaseOptions } from '../../base/call-options.js';
 
 export const checkCounterOptions = checkerFor('counter', [], { 'pass it to add': leaseOptions });
 
-export const checkCounterAddOptions = checkerFor('add', leaseOptions, {
-  'use update for conditional writes': ['revision', 'limit'],
+const notForAdditions = {
+  'use a transaction for conditional writes': ['revision', 'limit'],
   'subtract the amount from the result': ['previous'],
+} as const;
+
+export const checkCounterAddOptions = checkerFor('add', leaseOptions, notForAdditions);
+
+export const checkCounterAddingOptions = checkerFor('adding', leaseOptions, {
+  ...notForAdditions,
+  'pass it to commit': ['token'],
 });
 
 const expiresItself = { 'its key expires when it is idle': leaseOptions };

@@ -31,7 +31,7 @@ import { numericRange } from '../names.js';
 import { retryOverQuota } from '../retry-over-quota.js';
 import { decodeRecord, encodeRecord } from './attempt-record.js';
 import { newClaimant } from './claimant.js';
-import { freeingId } from './id-handover.js';
+import { freeingId } from './derived-operations.js';
 import { type Claim, type ItemOutcome, itemLostError } from './item.js';
 import { encodedId, idOf } from './item-id.js';
 
@@ -152,7 +152,10 @@ export class QueueLayout {
   /** Deletes the keys that describe an item, for a transaction that removes the item itself. */
   deleteRecords(item: string): Operation<unknown>[] {
     const id = idOf(item);
-    return [this.attempts(item).delete(), ...(id === undefined ? [] : [freeingId(this.#keys.at(this.id(id)))])];
+    return [
+      this.attempts(item).delete(),
+      ...(id === undefined ? [] : [freeingId(this.#keys, this.#keys.at(this.id(id)))]),
+    ];
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */

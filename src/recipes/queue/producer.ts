@@ -4,18 +4,10 @@
  * Each addition first reads the store's revision, which every earlier addition has raised. That orders the items
  * without a clock or a counter.
  */
-import {
-  type CallOptions,
-  type Comparison,
-  EtcdError,
-  type Namespace,
-  type Operation,
-  type Pair,
-  retry,
-} from '../../client/index.js';
+import { type Comparison, EtcdError, type Namespace, type Operation, retry } from '../../client/index.js';
 import { markTimeoutAmbiguous } from '../error-context.js';
 import { dueAfter } from './delay.js';
-import { inheritId } from './id-handover.js';
+import { addingItem, type Basis } from './derived-operations.js';
 import type { IdRecords } from './ids.js';
 import type { QueueLayout } from './layout.js';
 
@@ -27,26 +19,12 @@ export interface Addition {
   readonly id: string | undefined;
 }
 
-/** What an addition has read, and the number of items that precede it in its transaction. */
-interface Basis {
-  readonly revision: number;
-  readonly record: Pair | undefined;
-  readonly firstIndex: number;
-  /** True if the same transaction completes the item that has the ID. */
-  readonly inheritsId?: boolean;
-}
-
 /** The most bytes that a transaction adds to an item, apart from keys: an error message, a claim and a user's name. */
 const moveOverheadBytes = 1_536;
 /** The most keys that a transaction names when it moves one item. */
 const moveKeysMax = 8;
 /** An item of up to this size is assumed to fit any cluster's request limit, so adding it costs no padding. */
 const unpaddedBytesMax = 8_192;
-/** An item's name has three digits for its index. */
-const indexMax = 999;
-
-/** The additions of each commit, by its options. They share a revision, so that they keep their order. */
-const commits = new WeakMap<CallOptions, { readonly first: Promise<{ revision: number }>; count: number }>();
 
 export class Producer {
   readonly #keys: Namespace;
@@ -74,31 +52,15 @@ export class Producer {
 
   /** Returns an operation that adds a new item at each commit. Its result is false if the ID is in use. */
   operation(addition: Omit<Addition, 'dueMs'>, delayMs: number | undefined): Operation<boolean> {
-    const unprepared = (): never => {
-      throw new TypeError('pass the result of adding to a transaction, or to the method done of an item');
-    };
-    const prepare = async (options: CallOptions): Promise<Operation<boolean>> => {
-      const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
-      const { id } = addition;
-      const inheritsId = id !== undefined && inheritId(this.#keys.at(this.#layout.id(id)), options);
-      const earlier = commits.get(options);
-      const reading = earlier && id === undefined ? undefined : this.#ids.read(id, options);
-      const commit = earlier ?? { first: reading as NonNullable<typeof reading>, count: 0 };
-      commits.set(options, commit);
-      const firstIndex = commit.count++;
-      const [{ revision }, read] = await Promise.all([commit.first, reading]);
-      if (firstIndex > indexMax) throw new RangeError(`a transaction can add at most ${indexMax + 1} items`);
-      const basis = { revision, record: read?.record, firstIndex, inheritsId };
-      const { txn } = this.#transaction({ ...addition, dueMs }, basis);
-      return { request: txn.request, result: (response, at) => txn.result(response, at).succeeded };
-    };
-    return {
-      prepare,
-      get request() {
-        return unprepared();
+    const { id } = addition;
+    return addingItem(this.#keys, {
+      idRecord: id === undefined ? undefined : this.#keys.at(this.#layout.id(id)),
+      read: (options) => this.#ids.read(id, options),
+      transaction: (basis) => {
+        const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
+        return this.#transaction({ ...addition, dueMs }, basis).txn;
       },
-      result: unprepared,
-    };
+    });
   }
 
   #transaction({ values, priority, dueMs, id }: Addition, { revision, record, firstIndex, inheritsId }: Basis) {

@@ -1,4 +1,6 @@
 /** Bugs to plant in counters, rate limiters and indexed collections. */
+import { Attempt } from '../../client/commit/attempt.js';
+import { Contender } from '../../client/commit/contender.js';
 import { Collection } from '../../client/index.js';
 import { Entries } from '../../client/indexes/entries.js';
 import { Bucket } from '../../recipes/counters/bucket.js';
@@ -6,6 +8,7 @@ import type { Mistake } from './mistakes.js';
 import { sleep } from './runtime.js';
 
 const { rewrite } = Collection.prototype;
+const { send } = Attempt.prototype;
 const { take } = Bucket.prototype;
 const { requireFree, recordsOf } = Entries.prototype;
 
@@ -20,6 +23,22 @@ export const collectionMistakes: Readonly<Record<string, Mistake>> = {
           return rewrite.call(this, key, () => put, options);
         },
       }),
+  },
+  'a transaction does not guard the counter that it adds to': {
+    breaks: 'oneTransaction',
+    workload: 'signups',
+    plant: (runtime) =>
+      runtime.replace(Attempt.prototype, {
+        send(...[txn]: Parameters<typeof send>) {
+          const compare = txn.compare?.filter(({ key }) => `${Buffer.from(key ?? [])}` !== 'signups');
+          return send.call(this, { ...txn, compare });
+        },
+      }),
+  },
+  'a writer does not wait for the claim of a starving one': {
+    breaks: 'fairness',
+    workload: 'distantWriters',
+    plant: (runtime) => runtime.replace(Contender.prototype, { async yieldToClaims() {} }),
   },
   'a rate limiter takes one token whatever the cost': {
     breaks: 'rateLimiter',

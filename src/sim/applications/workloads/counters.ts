@@ -1,7 +1,8 @@
 /** Workloads of counters and rate limiters. Each step makes several calls at once, so that they form batches. */
+import type { Etcd, Limits } from '../../../client/index.js';
 import { counter, rateLimiter } from '../../../recipes/index.js';
 import { findMisreport, type Outcome, outcomeOf, type Workload } from '../applications.js';
-import { sleep } from '../runtime.js';
+import { Program, sleep } from '../runtime.js';
 
 /** Each call adds its own power of 4, so the digits of a counter tell how often each call took effect. */
 const callsPerCounter = 24;
@@ -57,4 +58,38 @@ export const rateLimiters: Workload = (run) => {
     }
     return false;
   });
+};
+
+const hot = 'hot';
+
+/** The calls that add 1 to a key by reading it first. */
+const increments: readonly ((etcd: Etcd, limits: Limits) => Promise<unknown>)[] = [
+  (etcd, limits) => counter(etcd, hot).add(1, limits),
+  (etcd, limits) => etcd.txn().then(counter(etcd, hot).adding()).commit(limits),
+  (etcd, limits) => etcd.update(hot, (old) => `${Number(old?.text() ?? 0) + 1}`, limits),
+  (etcd, limits) => {
+    const ref = etcd.collection<number>('').at(hot);
+    return etcd.stm(async (stm) => stm.put(ref, ((await stm.get(ref)) ?? 0) + 1), limits);
+  },
+];
+
+/** A near client writes so often that no read of a distant one is still true when its write arrives. */
+export const distantWriters: Workload = (run) => {
+  const { deployment, conditions, random } = run;
+  const distant = { ...deployment.client(), program: new Program(deployment.runtime) };
+  for (const path of distant.paths.values()) path.roundTripMs = 80;
+  run.start(run.all[0], async (etcd) => {
+    const increment = random.pick(increments);
+    // Go on into the first fault. A whole run would take too many requests.
+    for (const endMs = run.nowMs + 8000; run.nowMs < endMs; await sleep(30)) await outcomeOf(increment(etcd, {}));
+  });
+  run.start(distant, async (etcd) => {
+    for (await sleep(200); !run.isEnding; await sleep(conditions.faults === 0 ? 0 : 1000)) {
+      const call = outcomeOf(random.pick(increments)(etcd, {}));
+      const isServed = (await Promise.race([call, sleep(2500)])) === 'applied';
+      run.check('fairness', isServed || conditions.faults > 0, 'its call has not succeeded');
+      await call;
+    }
+  });
+  run.eventually('counter', () => run.changes(hot).some(({ value }, at) => value !== `${at + 1}`) && 'one was lost');
 };

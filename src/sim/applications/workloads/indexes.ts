@@ -1,7 +1,15 @@
-/** A workload of an indexed collection, whose first records are older than its indexes. */
+/** Workloads of an indexed collection: alone, with records that are older than its indexes, and in transactions. */
 import { type Etcd, EtcdError, UniqueIndexError } from '../../../client/index.js';
+import { counter, queue } from '../../../recipes/index.js';
 import type { Fact } from '../../../server/fixtures/naive-store.js';
-import { type Applications, untilApplied, type Workload } from '../applications.js';
+import {
+  type Applications,
+  findMisreport,
+  type Outcome,
+  outcomeOf,
+  untilApplied,
+  type Workload,
+} from '../applications.js';
 import { sleep } from '../runtime.js';
 
 interface User {
@@ -72,6 +80,54 @@ export const indexedCollections: Workload = (run) => {
       while (!isSeeded) await sleep(100);
       await Promise.all([write(etcd), write(etcd), find(etcd)]);
     });
+  checkHistory(run);
+};
+
+/** A signup creates a user, adds a mail, and counts both. The worker that sends the mail tags the user, and counts too. */
+export const signups: Workload = (run) => {
+  const { random } = run;
+  const outcomes: Outcome[] = [];
+  const unlessDuplicate = (cause: unknown) => (cause instanceof UniqueIndexError ? undefined : Promise.reject(cause));
+  async function signUp(etcd: Etcd): Promise<void> {
+    const at = outcomes.push('unknown') - 1;
+    // Neighbouring calls often want the same key, or the same address.
+    const [key, email] = [`k${at + random.below(3)};`, `e${at + random.below(3)}`];
+    const [user, count] = [usersOf(etcd).at(key), counter(etcd, 'signups')];
+    const [put, mail] = [user.put({ email, tags: [`call ${at};`] }), queue(etcd, 'welcome').adding(key)];
+    const txn = etcd.txn().if(user.version.equals(0)).then(put, count.adding(3), mail, count.adding(-2));
+    const commit = txn.else(user.get()).commit(run.randomLimits()).catch(unlessDuplicate);
+    outcomes[at] = await outcomeOf(commit);
+    if (outcomes[at] !== 'applied') return;
+    const done = await commit;
+    if (!done?.succeeded) outcomes[at] = 'rejected';
+    const isRight = done
+      ? done.succeeded || done.results[0] !== undefined
+      : run.changes('users/').some((record) => userOf(record).email === email);
+    run.check('oneTransaction', isRight, `signup ${at} failed without a reason`);
+  }
+  for (const application of run.all)
+    run.loop(application, 'a signup', (etcd) => Promise.all([signUp(etcd), random.oneIn(4) && signUp(etcd)]));
+  run.start(run.all[0], async (etcd) => {
+    const users = usersOf(etcd);
+    const worker = queue(etcd, 'welcome').work(
+      async (mail) => {
+        const { email } = (await untilApplied(() => users.get(mail.text())))?.value ?? { email: '' };
+        await mail.done(users.at(mail.text()).put({ email, tags: ['sent'] }), counter(etcd, 'sent').adding());
+      },
+      { attempts: 1000, backoff: () => 500 },
+    );
+    worker.on('error', () => {});
+  });
+  const tagged = (tag: string) => run.changes('users/').filter(({ value }) => value?.includes(tag));
+  const miscount = (name: string, records: Fact[]) => {
+    const counts = `${run.changes(name).map(({ value, main }) => `${value}@${main}`)}`;
+    return counts !== `${records.map(({ main }, at) => `${at + 1}@${main}`)}` && `'${name}' was ${counts}`;
+  };
+  const lacksMail = ({ main }: Fact) => !run.changes('welcome/ready/').some((mail) => mail.main === main);
+  run.eventually('oneTransaction', () => findMisreport(outcomes, (at) => tagged(`call ${at};`).length));
+  run.eventually('oneTransaction', () => miscount('signups', tagged('call')) || miscount('sent', tagged('sent')));
+  run.eventually('oneTransaction', () => tagged('call').some(lacksMail) && 'a user has no mail');
+  run.eventually('oneTransaction', () => tagged('call').length !== tagged('sent').length && 'a mail was not sent once');
   checkHistory(run);
 };
 

@@ -24,6 +24,7 @@ import {
   type Namespace,
   type Operation,
   type Pair,
+  QuotaExceededError,
   retry,
   WaitQueueEntry,
 } from '../../client/index.js';
@@ -158,7 +159,7 @@ export class QueueLayout {
     ];
   }
 
-  /** Claims an item. Resolves to undefined if another worker took it first. */
+  /** Claims an item. Resolves to undefined if another worker took it first, and rejects if a quota is full. */
   async take(pair: Pair, lease: Lease): Promise<Claim | undefined> {
     const { signal } = lease;
     const item = this.itemNameOf(pair.key);
@@ -170,7 +171,11 @@ export class QueueLayout {
       .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
       .then(attempts, worker.put(claimant, { lease }), ...this.#move(pair, this.taken(item)))
       .else(attempts, worker.get());
-    const done = await retryOverQuota(() => txn.commit({ signal }), signal).catch((cause: unknown) => {
+    const commit = () => txn.commit({ signal });
+    const done = await retry(commit, signal).catch((cause: unknown) => {
+      // The item may be ours, so ask until the cluster says. Otherwise do not wait, because that would hold up the
+      // items that were claimed together with this one, and only those can free the quota.
+      if (cause instanceof QuotaExceededError && cause.is('outcomeUnknown')) return retryOverQuota(commit, signal);
       if (!isTooLarge(cause)) throw cause;
       return this.#failOversized(pair, signal);
     });

@@ -9,7 +9,7 @@ import { abortable, EtcdError, HistoryResetError, isClientClosed, type Limits } 
 import { awaitCleanup } from '../cleanup.js';
 import { withErrorContext } from '../error-context.js';
 import { failureText } from '../failure-text.js';
-import { onNoSpace } from '../no-space.js';
+import { onNoSpace, throttled } from '../no-space.js';
 import { firstSuspectAttempt, isolationMs } from '../suspects.js';
 import { timeoutSignalOf } from '../time-limit.js';
 import { encodeFailure } from './attempt-record.js';
@@ -177,6 +177,7 @@ export class QueueWorker<Value = unknown> extends EventEmitter<QueueWorkerEvents
     const context: WorkerContext<unknown> = {
       ...this.#context,
       afterFailure: (item, cause, isFinal) => this.#afterFailure(item, cause, isFinal),
+      onOverQuota: throttled((error) => this.#report(error.here({ purpose: this.#label }))),
       onStuck: (cause) => stuck.abort(cause),
     };
     const worker = await Worker.create(context, { ttlSeconds: this.#ttlSeconds, signal });

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ReorderingChannel } from '../../client/fixtures/reordering-channel.js';
 import { connect, Etcd, EtcdError, type Interceptor } from '../../client/index.js';
+import type { TxnRequest } from '../../gen/api.js';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { untilThere } from '../fixtures/until-there.js';
 import { type FailedItem, type Item, type Queue, queue } from '../index.js';
@@ -304,4 +305,25 @@ test('one crash, or any number of errors, leaves the concurrency as it is', { ti
   await using _ = jobs.work(handler, { concurrency: 3, backoff: () => 0 });
   await gates[2]?.opened;
   equal(calls, 9);
+});
+
+test('a worker runs the items that a quota lets it claim, and reports when that is none', {
+  timeout: 20_000,
+}, async () => {
+  await queue(etcd, 'over-quota').addAll(['a', 'b', 'c']);
+  let capacity = 1;
+  const quota: Interceptor = (next) => async (call) => {
+    const isClaim = (call.message as Partial<TxnRequest> | undefined)?.success?.some(
+      ({ requestPut }) => requestPut?.lease,
+    );
+    if (isClaim && call.key?.includes('/attempts/') && capacity-- <= 0) throw EtcdError.of('quotaExceeded');
+    return next(call);
+  };
+  await using client = connect(member.clientUrl, { ...access, interceptors: [quota] });
+  const handled: string[] = [];
+  await using worker = queue(client, 'over-quota').work((item) => handled.push(item.text()), { concurrency: 3 });
+  match(String(await once(worker, 'error')), /queue 'over-quota'.*quota exceeded/);
+  deepEqual(handled, ['a']);
+  capacity = 2;
+  while (handled.length < 3) await sleep(10);
 });

@@ -1,8 +1,16 @@
 /** Takes items from a queue, using one lease. */
 import { randomInt } from 'node:crypto';
 import { anySignal } from '../../base/timers/any-signal.js';
-import { abortable, EtcdError, LockEndedError, type LockOptions, type Pair } from '../../client/index.js';
+import {
+  abortable,
+  EtcdError,
+  LockEndedError,
+  type LockOptions,
+  type Pair,
+  QuotaExceededError,
+} from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
+import { retryOverQuota } from '../retry-over-quota.js';
 import { IdleTurn } from './idle-turn.js';
 import type { IdRecords } from './ids.js';
 import { type Claim, Item, type ItemContext, type ItemOutcome } from './item.js';
@@ -20,6 +28,8 @@ export interface WorkerContext<Value> extends ItemContext<Value> {
   readonly ids: IdRecords;
   /** Called if the cluster has rejected an item's release. The item then stays taken for as long as its lease lives. */
   onStuck?(cause: unknown): void;
+  /** Called each time that a quota has let the worker claim nothing. The worker keeps trying. */
+  onOverQuota?(error: EtcdError): void;
 }
 
 /** Under contention, a worker picks from up to this many items. */
@@ -101,7 +111,15 @@ export class Worker<Value> {
   }
 
   /** Takes up to `count` items without waiting. If the queue is empty, resolves to the revision of that read. */
-  async #takeFirst(count: number, signal: AbortSignal): Promise<Item<Value>[] | number> {
+  #takeFirst(count: number, signal: AbortSignal): Promise<Item<Value>[] | number> {
+    const report = (cause: unknown): never => {
+      if (cause instanceof QuotaExceededError) this.#context.onOverQuota?.(cause);
+      throw cause;
+    };
+    return retryOverQuota(() => this.#scanAndClaim(count, signal).catch(report), signal);
+  }
+
+  async #scanAndClaim(count: number, signal: AbortSignal): Promise<Item<Value>[] | number> {
     for (;;) {
       const limit = count + this.#candidateCount - 1;
       const { ready, revision } = (await this.#scanWindow(limit, signal)) ?? (await this.#scanAll(limit, signal));

@@ -1,5 +1,5 @@
 /** A queue with workers that retry, producers that use IDs and transactions, and an operator who steers it. */
-import { type Etcd, LeaseEndedError, type LockEndedError } from '../../../client/index.js';
+import { type Etcd, LeaseEndedError, type LockEndedError, QuotaExceededError } from '../../../client/index.js';
 import { type Item, queue } from '../../../recipes/index.js';
 import { type Applications, findMisreport, type Outcome, outcomeOf, type Workload } from '../applications.js';
 import { sleep } from '../runtime.js';
@@ -113,7 +113,9 @@ function startWorker(run: Applications, etcd: Etcd, finished: Set<string>) {
     finished.add(item.text());
   };
   const worker = jobsOf(etcd).work(handler, { attempts, concurrency, timeLimitMs, backoff: () => 300, ttlSeconds: 4 });
-  worker.on('error', (cause) => run.check('jobWorker', false, `a worker reported ${cause}`));
+  worker.on('error', (cause) =>
+    run.check('jobWorker', cause instanceof QuotaExceededError, `a worker reported ${cause}`),
+  );
   worker.on('attemptFailed', ({ item, attempt }) => {
     if (attempt === item.attempt) reports.set(item, (reports.get(item) ?? 0) + 1);
   });

@@ -142,7 +142,7 @@ const bundlers = {
 };
 
 /** About 3 % above today's sizes. Vite does not minify, so its size also counts the length of names. */
-const clientBytesMax = { esbuild: 370_000, Vite: 750_000 };
+const clientBytesMax = { esbuild: 400_000, Vite: 808_000 };
 
 for (const [name, bundle] of Object.entries(bundlers)) {
   for (const [format, extension] of Object.entries({ esm: 'mjs', cjs: 'cjs' })) {

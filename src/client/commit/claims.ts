@@ -23,12 +23,13 @@ const pollMsMin = 20;
 export class ContendedKey {
   /** How often the client has begun to rewrite the key. */
   writes = 0;
-  /** Set while a claim is known. It resolves when that claim has ended. */
-  claim: Promise<void> | undefined;
   readonly #parts: ClientParts;
   readonly #id: string;
   #checked = { atMs: performance.now(), writes: 0 };
+  /** The TTL of the claim that the last check has found, or 0. */
+  #claimedSeconds = 0;
   #isChecking = false;
+  #waiting: Promise<void> | undefined;
   #contendedUntilMs = 0;
 
   /** `id` is the full key, with one character per byte. */
@@ -41,46 +42,54 @@ export class ContendedKey {
     return createHash('sha256').update(this.#id, 'latin1').digest().readBigUInt64BE() >> 1n;
   }
 
+  /** Whether the last check has found a claim that may still exist. */
+  get isClaimed(): boolean {
+    return performance.now() - this.#checked.atMs < 1000 * this.#claimedSeconds;
+  }
+
   noteConflict(): void {
     this.#contendedUntilMs = performance.now() + contendedMs;
   }
 
   /** Looks for a claim in the background, if that is due. */
-  check(options: CallOptions): void {
+  checkIfDue(options: CallOptions): void {
     const [nowMs, { atMs, writes }] = [performance.now(), this.#checked];
     const isOverdue = nowMs - atMs >= quiet.intervalMs && this.writes - writes >= quiet.writes;
     const isDue = isOverdue || (nowMs < this.#contendedUntilMs && nowMs - atMs >= pollMsMin);
-    if (isDue && !this.#isChecking) void this.#check(identityOf(options));
+    if (isDue && !this.#isChecking && this.#waiting === undefined) void this.#check(options);
   }
 
   async #check(options: CallOptions): Promise<void> {
     this.#isChecking = true;
-    const ttlSeconds = await this.#claimedSeconds(options);
-    if (ttlSeconds > 0) {
-      this.claim = this.#untilReleased(ttlSeconds, options);
-      await this.claim;
-      this.claim = undefined;
-      this.noteConflict();
-    }
-    this.#checked = { atMs: performance.now(), writes: this.writes };
+    const status = this.#parts.caller.call(leaseService.leaseTimeToLive, { ID: this.#leaseId }, identityOf(options));
+    this.#learn(
+      await status.then(
+        ({ TTL, grantedTTL }) => (TTL < 0 ? 0 : grantedTTL),
+        () => 0,
+      ),
+    );
     this.#isChecking = false;
   }
 
-  /** Waits no longer than one claim lasts, because several in a row look like one. */
-  async #untilReleased(ttlSeconds: number, options: CallOptions): Promise<void> {
-    const startMs = performance.now();
-    for (let waitedMs = 0; waitedMs < 1000 * ttlSeconds; waitedMs = performance.now() - startMs) {
-      await sleep(Math.max(pollMsMin, waitedMs / 8), undefined, { ref: false });
-      if ((await this.#claimedSeconds(options)) === 0) return;
-    }
+  #learn(claimedSeconds: number): void {
+    this.#claimedSeconds = claimedSeconds;
+    this.#checked = { atMs: performance.now(), writes: this.writes };
+    if (this.isClaimed) this.noteConflict();
   }
 
-  /** Returns the TTL of the key's claim, or 0 if none is found. */
-  #claimedSeconds(options: CallOptions): Promise<number> {
-    return this.#parts.caller.call(leaseService.leaseTimeToLive, { ID: this.#leaseId }, options).then(
-      ({ TTL, grantedTTL }) => (TTL < 0 ? 0 : grantedTTL),
-      () => 0,
-    );
+  /** Waits no longer than one claim lasts, because several in a row look like one. */
+  untilReleased(options: CallOptions): Promise<void> {
+    const poll = async () => {
+      const [startMs, waitMsMax] = [performance.now(), 1000 * this.#claimedSeconds];
+      for (let waitedMs = 0; this.isClaimed && waitedMs < waitMsMax; waitedMs = performance.now() - startMs) {
+        await sleep(Math.max(pollMsMin, waitedMs / 3), undefined, { ref: false });
+        await this.#check(options);
+      }
+    };
+    this.#waiting ??= poll().finally(() => {
+      this.#waiting = undefined;
+    });
+    return this.#waiting;
   }
 
   /** Resolves to false if another writer has the claim, or the request fails. */
@@ -92,6 +101,7 @@ export class ContendedKey {
   }
 
   release(options: CallOptions): void {
+    this.#learn(0);
     const { caller, keeper } = this.#parts;
     const limited = { ...identityOf(options), timeoutMs: disposalMsMax };
     keeper.removals.add(caller.call(leaseService.leaseRevoke, { ID: this.#leaseId }, limited));

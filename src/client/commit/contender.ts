@@ -20,7 +20,8 @@ const starvingMs = 100;
 /** After this time, it tries to even if a claim is known, so that the oldest calls get the claim most often. */
 const insistingMs = 1000;
 const claimSecondsMax = 10;
-const backoffMsMax = 100;
+/** Long pauses between retries let one writer at a time make many writes. */
+const backoffMsMax = 400;
 
 export class Contender implements Disposable {
   readonly #parts: ClientParts;
@@ -68,9 +69,9 @@ export class Contender implements Disposable {
     const keys = written.filter((id) => this.#revisions.has(id)).map((id) => this.#key(id));
     for (const key of keys) {
       key.writes++;
-      key.check(this.#deadline.shared);
+      key.checkIfDue(this.#deadline.shared);
     }
-    const claims = keys.flatMap(({ claim }) => claim ?? []);
+    const claims = keys.filter(({ isClaimed }) => isClaimed).map((key) => key.untilReleased(this.#deadline.shared));
     if (claims.length === 0) return;
     const { signal, timeoutMs } = this.#deadline.remaining();
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -86,15 +87,15 @@ export class Contender implements Disposable {
     const isHolder = await Promise.all(Array.from(this.#contested, (id) => this.#claim(id, attemptMs)));
     if (isHolder.includes(true)) return;
     const { signal } = this.#deadline.shared;
-    await abortable(sleep(Math.random() * Math.min(backoffMsMax, attemptMs * ++this.#conflicts)), signal);
+    await abortable(sleep(Math.random() * Math.min(backoffMsMax, attemptMs * 8 ** ++this.#conflicts)), signal);
   }
 
   async #claim(id: string, attemptMs: number): Promise<boolean> {
     const [key, nowMs] = [this.#key(id), performance.now()];
     key.noteConflict();
-    key.check(this.#deadline.shared);
+    key.checkIfDue(this.#deadline.shared);
     if (nowMs < (this.#claims.get(id) ?? 0)) return true;
-    if (nowMs - this.#sinceMs < (key.claim === undefined ? starvingMs : insistingMs)) return false;
+    if (nowMs - this.#sinceMs < (key.isClaimed ? insistingMs : starvingMs)) return false;
     // The others need up to a second to notice the claim, and the attempt that is under way by then fails too.
     const ttlSeconds = Math.min(claimSecondsMax, 2 + Math.round((2 * attemptMs) / 1000));
     if (!(await key.take(ttlSeconds, this.#deadline.remaining()))) return false;

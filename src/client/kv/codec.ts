@@ -16,7 +16,7 @@ export interface Codec<Written, Read> {
   encodeUpdate?(value: Written, old: Replaced): Bytes;
 }
 
-/** The stored value that a write replaces. @internal */
+/** The stored value that a write replaces. */
 export interface Replaced {
   readonly valueBytes: Uint8Array;
   /** Whether the program has seen the decoded value. */

@@ -59,7 +59,7 @@ export function withParts(json: unknown, parts: readonly Part[]): unknown {
 export function isSame(a: unknown, b: unknown, ancestors: readonly unknown[] = []): boolean {
   if (a === b || ancestors.includes(a) || (typeof a === 'function' && typeof b === 'function')) return true;
   const isSameAt = (name: string | number) => isSame(partAt(a, [name]), partAt(b, [name]), [...ancestors, a]);
-  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && a.keys().every(isSameAt);
+  if (Array.isArray(a) && Array.isArray(b)) return a.length === b.length && [...a.keys()].every(isSameAt);
   // `toJSON` shows the private state of an object.
   if (hasToJson(a) && jsonOf(a) !== jsonOf(b)) return false;
   return isRecord(a) && isRecord(b) ? Object.keys({ ...a, ...b }).every(isSameAt) : isDeepStrictEqual(a, b);

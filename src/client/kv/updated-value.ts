@@ -56,9 +56,10 @@ export function retransformedPath(read: Reader, old: Version, next: Version): Pa
   const idOf = ({ path, value }: Part) => fieldOf(path) + jsonOf(value);
   const leavesOf = (json: unknown) => partsOf(json).filter(({ value }) => ![value].flat().some(isRecord));
   const idsOf = (value: unknown) => new Set(leavesOf(JSON.parse(jsonOf(value) ?? 'null')).map(idOf));
-  const transformed = idsOf(old.output).difference(idsOf(old.stored));
+  const [outputs, inputs] = [idsOf(old.output), idsOf(old.stored)];
+  const isTransformed = (id: string) => outputs.has(id) && !inputs.has(id);
   const copied = leavesOf(next.stored).filter(
-    (part) => transformed.has(idOf(part)) && jsonOf(partAt(next.output, part.path)) !== jsonOf(part.value),
+    (part) => isTransformed(idOf(part)) && jsonOf(partAt(next.output, part.path)) !== jsonOf(part.value),
   );
   // A field that the schema derives from others may change, but its copy plays no part in that.
   return byField(copied).find((parts) => !isSame(read(without(next.stored, parts)), next.output))?.[0]?.path;

@@ -94,7 +94,12 @@ test("the last release's examples that have since been changed or removed", asyn
   const settings = (await blocksAt(clientPage)).find(({ language }) => language === 'json');
   // The first example always runs, because tsc rejects an empty list of files.
   const examples = [...new Set([released[0], ...gone])];
-  await checkExamples(t, examples, { ...JSON.parse(settings.code).compilerOptions, strict: true });
+  const compilerOptions = { ...JSON.parse(settings.code).compilerOptions, strict: true };
+  // The classes of the two packages differ, so the preamble must import from the same one as the example.
+  const byProject = Map.groupBy(examples, ({ code }) =>
+    code.includes("'quorate-client") ? clientProject : fullProject,
+  );
+  for (const [project, some] of byProject) await checkExamples(t, some, compilerOptions, project);
 });
 
 /**

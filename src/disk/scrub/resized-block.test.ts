@@ -4,7 +4,7 @@ import { deepEqual, equal, match, ok, throws } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { plainBytes } from '../../base/bytes.js';
+import { concatBytes, plainBytes } from '../../base/bytes.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { readRevisions } from '../../repair/rebuild/revisions.js';
 import { DamagedFile } from '../damage.js';
@@ -22,18 +22,23 @@ const [last, options] = [200, { onFatal, fileBytes: 400_000 }];
 /** The first damaged block. */
 const first = 20;
 
-/** Plants a bad frame in two blocks of a file that has a dictionary and a dropped row. */
-async function planted() {
+/** Plants a bad frame in two blocks of a file that has a dropped row, and a dictionary unless its rows are isolated. */
+async function planted(requiresCertificates = false) {
   const root = newFolder();
   const folder = join(root, 'values');
-  const [store, peer] = [openStoredValues(folder, options), new MemoryValues()];
+  const [store, peer] = [
+    openStoredValues(folder, requiresCertificates ? { onFatal, requiresCertificates } : options),
+    new MemoryValues(),
+  ];
+  const padding = new Uint8Array(requiresCertificates ? 500 : 0);
+  const value = (main: number) => concatBytes([similarValue(`${main}`), padding]);
   for (const values of [store, peer]) {
-    for (let main = 1; main <= last; main++) values.append(main, 0, false, similarValue(`${main}`));
+    for (let main = 1; main <= last; main++) values.append(main, 0, false, value(main));
     values.drop(last - 10, 0, false);
   }
   await committed(store);
   const file = store.files?.last;
-  ok(file !== undefined && file.index.dictionaryBytes > 0);
+  ok(file !== undefined && file.index.dictionaryBytes > 0 !== requiresCertificates);
   await store.close();
   const bytes = readFileSync(file.path);
   for (const number of [first, first + 2]) {
@@ -78,6 +83,12 @@ test('a bad frame is found, and repaired in place', async () => {
   match(JSON.stringify(findings), new RegExp(damage));
   const names = readdirSync(folder);
   deepEqual([await repair(), await repair(), readdirSync(folder)], [2, 0, names]);
+  await checkContents();
+});
+
+test('a block whose rows were compressed one by one is repaired', async () => {
+  const { repair, checkContents } = await planted(true);
+  deepEqual([await repair(), await repair()], [2, 0]);
   await checkContents();
 });
 

@@ -67,12 +67,13 @@ export class Ports {
       connections: others,
       warnings: tlsWarnings(log, 'peer'),
       checksAddresses: true,
+      isPriority: true,
       reusePort,
       isBackground,
     });
     this.#client = new Listener({ ...common, connections: clients });
     this.#clientHttp = new Listener({ ...common, connections: clients });
-    this.#metrics = new Listener({ ...common, connections: others, checksAddresses: true });
+    this.#metrics = new Listener({ ...common, connections: others, checksAddresses: true, isPriority: true });
   }
 
   async bind(urls: MemberUrls, { client = {}, peer = {} }: MemberTls): Promise<void> {

@@ -8,21 +8,26 @@
  * Node offers this for the sockets that a program connects (`onread`), but not for those that a server accepts. So an
  * accepted socket is replaced by one with this option.
  */
-import { writeSync } from 'node:fs';
+import { readSync, writeSync } from 'node:fs';
 import { Socket, type SocketConstructorOpts } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { smallInputBytes } from '../wire/transit/paced-input.js';
 import type { TurnMemory } from './turn-memory.js';
 
 /** Receives each chunk of a connection. The memory may be reused after the call. */
 export type OnChunk = (chunk: Buffer) => void;
 
 const sharedReadBuffer = Buffer.alloc(65_536);
+const smallReadBuffer = sharedReadBuffer.subarray(0, smallInputBytes);
 /** The chunk callback of each socket. */
 const readers = new WeakMap<Duplex, { onChunk?: OnChunk }>();
 const descriptors = new WeakMap<Duplex, number>();
 
-/** Moves a newly accepted connection to a socket with `onread` and `noDelay`. Returns it unchanged if unsupported. */
-export function takeOver(accepted: Socket): Socket {
+/**
+ * Moves a newly accepted connection to a socket with `onread` and `noDelay`. Returns it unchanged if unsupported. With
+ * `readsSmall`, each read takes only the start of the input, and its receiver decides when to call `readRest`.
+ */
+export function takeOver(accepted: Socket, readsSmall = false): Socket {
   // Bun's handles belong to the socket that accepted them.
   if ('bun' in process.versions) return accepted;
   // Node has no public API for this.
@@ -36,14 +41,16 @@ export function takeOver(accepted: Socket): Socket {
     reader.onChunk(chunk);
     return true;
   };
-  const options: SocketConstructorOpts = { onread: { buffer: sharedReadBuffer, callback } };
+  // Sockets on Windows have no descriptor.
+  const descriptor: unknown = Reflect.get(handle, 'fd');
+  const hasDescriptor = typeof descriptor === 'number' && descriptor >= 0;
+  const buffer = readsSmall && hasDescriptor ? smallReadBuffer : sharedReadBuffer;
+  const options: SocketConstructorOpts = { onread: { buffer, callback } };
   const socket = new Socket(Object.assign(options, { handle, noDelay: true }));
   if (Reflect.get(socket, '_handle') !== handle) return accepted;
   Reflect.set(accepted, '_handle', null);
   readers.set(socket, reader);
-  // Sockets on Windows have no descriptor.
-  const descriptor: unknown = Reflect.get(handle, 'fd');
-  if (typeof descriptor === 'number' && descriptor >= 0) descriptors.set(socket, descriptor);
+  if (hasDescriptor) descriptors.set(socket, descriptor);
   return socket;
 }
 
@@ -54,6 +61,22 @@ export function readChunks(socket: Duplex, onChunk: OnChunk): void {
   socket.on('data', onChunk);
   const reader = readers.get(socket);
   if (reader !== undefined) reader.onChunk = onChunk;
+}
+
+/** Appends what the kernel holds to the socket's latest chunk, if that has filled a small read. */
+export function readRest(socket: Duplex, chunk: Buffer): Buffer {
+  const descriptor = chunk.length === smallInputBytes ? descriptors.get(socket) : undefined;
+  // What the stream holds comes first.
+  if (descriptor === undefined || socket.destroyed || socket.readableLength > 0) return chunk;
+  try {
+    const length = readSync(descriptor, sharedReadBuffer, chunk.length, sharedReadBuffer.length - chunk.length, null);
+    if (chunk.buffer !== sharedReadBuffer.buffer) sharedReadBuffer.set(chunk);
+    return sharedReadBuffer.subarray(0, chunk.length + length);
+  } catch (error) {
+    // The kernel reports a reset only once, so Node would take it for an orderly end.
+    if (error instanceof Error && Reflect.get(error, 'code') !== 'EAGAIN') socket.destroy(error);
+    return chunk;
+  }
 }
 
 /** Sends chunks, which may point into `memory`, in one write. A single chunk skips the stream if none is queued. */

@@ -9,13 +9,13 @@ import type { Socket } from 'node:net';
 import { type Bytes, plainBytes } from '../base/bytes.js';
 import { type Connection, pingTimeoutReason } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
-import { readChunks, writeChunk } from './accepted-socket.js';
+import { type OnChunk, readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-info.js';
 import type { Flushable, Turn } from './turn.js';
 
 /** Reading stops while the socket's write queue exceeds this. */
 const unreadBytesMax = 1_048_576;
-/** If processing a chunk takes longer than this, reading pauses until the next turn, for fairness. */
+/** If our own client takes longer than this for a chunk, it reads on in the next turn. A server has `InputPacer`. */
 const chunkMsMax = 2;
 /** The delay between `end` and `destroy`. Destroying a socket while the peer still sends would lose our last bytes. */
 const lingerMs = 1_000;
@@ -61,6 +61,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
   #queuedBytes = 0;
   #ended = false;
   readonly #isSecure: boolean;
+  #input: { readonly isWaiting: boolean } | undefined;
 
   constructor(
     readonly socket: Socket,
@@ -71,12 +72,14 @@ export class Http2Socket<S extends Stream> implements Flushable {
     this.#isSecure = isEncrypted(socket);
   }
 
-  /** Starts passing the socket's bytes to the machine. */
-  attach(machine: Http2Machine<S>): void {
+  /** Starts passing the socket's bytes to the machine. With `pace`, they may have to wait for their turn. */
+  attach(machine: Http2Machine<S>, pace?: (onChunk: OnChunk) => { readonly isWaiting: boolean } | undefined): void {
     this.#machine = machine;
     const { socket } = this;
     socket.setNoDelay(true);
-    readChunks(socket, (chunk) => this.receive(plainBytes(chunk)));
+    const onChunk: OnChunk = (chunk) => this.receive(plainBytes(chunk));
+    if (pace === undefined) readChunks(socket, onChunk);
+    else this.#input = pace(onChunk);
     socket.on('end', () => socket.end());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
@@ -94,7 +97,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
     machine.receive(chunk, nowMs);
     if (machine.needsFrequentTicks === true) this.onUrgent?.();
     this.turn.begin();
-    if (this.nowMs() - nowMs > chunkMsMax) this.#yieldToOthers(machine);
+    if (!machine.http2.isServer && this.nowMs() - nowMs > chunkMsMax) this.#yieldToOthers();
     if (machine.http2.finished) this.turn.markDirty(this);
     if (this.#shouldPauseReads(machine)) this.socket.pause();
   };
@@ -114,10 +117,10 @@ export class Http2Socket<S extends Stream> implements Flushable {
   }
 
   /** Pauses this socket for one turn, so that it cannot starve other sockets with megabytes of input. */
-  #yieldToOthers(machine: Http2Machine<S>): void {
+  #yieldToOthers(): void {
     this.socket.pause();
     setImmediate(() => {
-      if (!this.#shouldPauseReads(machine) && !this.#ended) this.socket.resume();
+      if (!this.#ended) this.socket.resume();
     });
   }
 
@@ -194,8 +197,9 @@ export class Http2Socket<S extends Stream> implements Flushable {
   tick(nowMs: number): void {
     const machine = this.#machine;
     if (machine === undefined) return;
-    machine.tick(nowMs);
     const { http2 } = machine;
+    http2.isInputWaiting = this.#input?.isWaiting === true;
+    machine.tick(nowMs);
     if (this.socket.writableLength === 0) http2.sender.output.written();
     if (http2.sender.blocked) this.#closeIfStalled(nowMs, http2.limits.stalledReplyMs);
     if (http2.finished && !this.#ended) this.turn.markDirty(this);

@@ -19,6 +19,7 @@ import { check } from '../base/check.js';
 import type { GrpcServer } from '../wire/grpc/server.js';
 import type { ServerCall } from '../wire/grpc/server-call.js';
 import { ChunkPool } from '../wire/http2/output.js';
+import type { InputKind } from '../wire/transit/input-pacer.js';
 import { takeOver } from './accepted-socket.js';
 import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, resolveAddress } from './address.js';
 import { bind } from './bind.js';
@@ -28,6 +29,7 @@ import type { Http1Server } from './http1/server.js';
 import { TlsReadBuffers } from './http1/tls-read-buffers.js';
 import { Http2Socket } from './http2-socket.js';
 import { IdleTicker } from './idle-ticker.js';
+import { pacerOf, readPaced } from './paced-socket.js';
 import { ProtocolSniffer, type SniffedProtocol } from './protocol-sniffer.js';
 import { connectionInfoOf, isEncrypted } from './socket-info.js';
 import { SocketLink } from './socket-link.js';
@@ -53,6 +55,8 @@ export interface ListenerOptions {
   readonly reusePort?: boolean;
   /** If true, the listener does not keep the process alive. */
   readonly isBackground?: boolean;
+  /** If true, the port is not for clients. Its handshakes pass theirs, and its server has no budget. */
+  readonly isPriority?: boolean;
   /** The most connections that one turn accepts on each port. */
   readonly acceptsAtOnce?: number;
 }
@@ -92,6 +96,8 @@ const idleTickMs = 500;
 /** Above this many connections, each tick checks only some of them. Each is still checked a few times a second. */
 const socketsPerTick = 500;
 const ticksPerSweepMax = 8;
+/** A read that has to wait for its turn is held in memory. So beyond this many connections, new ones read in two steps. */
+const largeReadersMax = 64;
 /** How long a server that is being replaced has to send its last replies. */
 const replaceGraceMs = 200;
 
@@ -108,7 +114,9 @@ export class Listener {
   /** Connections that wait for `serve`. */
   readonly #held = new HeldConnections();
   #isHolding = true;
-  readonly #sniffer = new ProtocolSniffer();
+  readonly #sniffer: ProtocolSniffer;
+  /** The queue in which new connections wait for their turn. */
+  readonly #setupKind: InputKind;
   readonly #sockets = new Set<Http2Socket<ServerCall>>();
   /** The position in the connection list at which the next tick continues. */
   #tickCursor: IterableIterator<Http2Socket<ServerCall>> = this.#sockets.values();
@@ -121,6 +129,8 @@ export class Listener {
     this.#options = options;
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? 10_000;
     this.#turn = options.turn ?? new Turn();
+    this.#setupKind = options.isPriority === true ? 'small' : 'handshake';
+    this.#sniffer = new ProtocolSniffer(pacerOf(this.#turn), this.#setupKind);
   }
 
   /** Serves the held connections and all later ones. The connections of any previous server are closed. */
@@ -211,7 +221,8 @@ export class Listener {
     // Only plain sockets use the shared read buffer, because Node's TLS layer does its own reading.
     const onAccept = (socket: Socket) => {
       if (binding.handshakes !== undefined) this.unfinishedHandshakes++;
-      this.#onConnection(binding.handshakes === undefined ? takeOver(socket) : socket, binding);
+      const readsSmall = this.#options.isPriority !== true && this.connections >= largeReadersMax;
+      this.#onConnection(binding.handshakes === undefined ? takeOver(socket, readsSmall) : socket, binding);
     };
     const bound = await bind(address, onAccept, this.#options);
     this.#bindings.set(addressKey(bound.address), binding);
@@ -225,7 +236,7 @@ export class Listener {
     const { warnings, checksAddresses = false } = this.#options;
     return new Handshakes(
       tls,
-      { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
+      { timeoutMs: this.#handshakeTimeoutMs, checksAddresses, pacer: pacerOf(this.#turn), kind: this.#setupKind },
       {
         protocols: () => protocolsOf(this.#protocolServers ?? this.#early),
         secured: (...secured) => {
@@ -319,7 +330,7 @@ export class Listener {
     });
     http2Socket.onUrgent = () => this.#ticker.wake();
     this.#sockets.add(http2Socket);
-    http2Socket.attach(machine);
+    http2Socket.attach(machine, (onChunk) => readPaced(socket, this.#turn, machine.account, onChunk));
   }
 
   /** Checks the timeouts of a batch of connections. Returns true if the next tick is needed soon. */

@@ -1,6 +1,8 @@
 /** Detects from a connection's first bytes whether it uses HTTP/2, HTTP/1.1 or TLS. */
 import type { Socket } from 'node:net';
 import { preface } from '../wire/http2/protocol.js';
+import type { InputKind, InputPacer } from '../wire/transit/input-pacer.js';
+import { ReadSwitch } from './read-switch.js';
 
 /** Length of `PRI `, the start of the HTTP/2 preface. No HTTP/1.1 method has that name. */
 const sniffBytes = 4;
@@ -9,11 +11,19 @@ const sniffBytes = 4;
 const tlsHandshake = 0x16;
 
 export type SniffedProtocol = 'http2' | 'http1' | 'tls';
-/** Called when the protocol is known. The sniffed bytes are then pushed back onto the socket. */
+/** Called when the protocol is known. The sniffed bytes have been pushed back onto the socket. */
 export type OnProtocol = (protocol: SniffedProtocol) => void;
 
 export class ProtocolSniffer {
   readonly #sinceMs = new Map<Socket, number>();
+  readonly #pacer: InputPacer;
+  readonly #kind: InputKind;
+
+  /** Setting up a connection takes longer than a request, so in a long turn it waits as `kind`. */
+  constructor(pacer: InputPacer, kind: InputKind) {
+    this.#pacer = pacer;
+    this.#kind = kind;
+  }
 
   /** The number of connections whose protocol is not known yet. */
   get size(): number {
@@ -31,13 +41,25 @@ export class ProtocolSniffer {
       if (protocol === undefined) return;
       socket.off('data', sniff);
       socket.pause();
-      this.#sinceMs.delete(socket);
-      onProtocol(protocol);
       socket.unshift(first);
-      // Do not resume for TLS, because the wrapping TLS socket reads the connection itself.
-      if (protocol !== 'tls') socket.resume();
+      const serve = () => this.#handOver(socket, protocol, onProtocol);
+      if (this.#pacer.admits(this.#kind)) return serve();
+      this.#sinceMs.set(socket, Number.POSITIVE_INFINITY);
+      this.#pacer.enqueue(this.#kind, { serve });
+      // A paused stream would read on until it is full.
+      socket.read(0);
+      new ReadSwitch(socket).stop();
     };
     socket.on('data', sniff);
+  }
+
+  #handOver(socket: Socket, protocol: SniffedProtocol, onProtocol: OnProtocol): undefined {
+    if (socket.destroyed) return;
+    this.#sinceMs.delete(socket);
+    new ReadSwitch(socket).start();
+    onProtocol(protocol);
+    // Do not resume for TLS, because the wrapping TLS socket reads the connection itself.
+    if (protocol !== 'tls') socket.resume();
   }
 
   /** Closes connections whose protocol has been unknown for `timeoutMs` or longer. */

@@ -26,6 +26,8 @@ export class ReceiveQueue {
   static readonly #bySocket = new WeakMap<object, ReceiveQueue>();
   /** Called when a large request begins or ends. */
   onUpload: (() => void) | undefined;
+  /** Undefined if the connection's input is never held back. */
+  reader: { readonly isWaiting: boolean } | undefined;
   readonly #socket: object;
   #input: Input = 'open';
   #shareBytes = Number.POSITIVE_INFINITY;
@@ -44,6 +46,11 @@ export class ReceiveQueue {
 
   get bytesMax(): number {
     return this.#bytesMax;
+  }
+
+  /** Whether the input waits for this process, which says nothing about its client. */
+  get isWaiting(): boolean {
+    return this.reader?.isWaiting === true;
   }
 
   set input(input: Input) {

@@ -122,6 +122,17 @@ test('an excess resets just enough stalled connections, and no idle or slow one'
   deepEqual([idle, readers, senders, frozen].map(resetsOf), [0, 0, 0, 1200 - 1024]);
 });
 
+test('a connection whose input waits for its turn has not stalled', () => {
+  const { world, add, pass } = setUp();
+  const reader = { isWaiting: true };
+  for (const socket of add(1200, 64 * kib)) ReceiveQueue.of(socket).reader = reader;
+  pass(20_000);
+  equal(world.resets, 0);
+  reader.isWaiting = false;
+  pass(4000);
+  equal(world.resets, 1200 - 1024);
+});
+
 test('far above the budget, a short stall is enough', () => {
   const { add, pass } = setUp();
   const frozen = add(4000, 64 * kib);

@@ -172,11 +172,11 @@ export class SocketBuffers {
   }
 }
 
-/** Updates `usage`, and returns its queued bytes. A connection stalls only while it has some. */
+/** Updates `usage`, and returns its queued bytes. A connection stalls only while it has some, and is being read. */
 function measure(usage: Usage, options: SocketOptions, nowMs: number): number {
   usage.queuedBytes = options.queuedBytes(usage.socket);
   const movedBytes = usage.queuedBytes === 0 ? -1 : options.acknowledgedBytes(usage.socket) + usage.socket.bytesRead;
-  if (movedBytes !== usage.movedBytes) usage.movedMs = nowMs;
+  if (movedBytes !== usage.movedBytes || ReceiveQueue.of(usage.socket).isWaiting) usage.movedMs = nowMs;
   usage.movedBytes = movedBytes;
   return usage.queuedBytes;
 }

@@ -26,6 +26,10 @@ export class SocketLink implements Link {
     return this.#socket.writableLength + (socketOptions()?.queuedBytes(this.#raw) ?? 0);
   }
 
+  get isInputWaiting(): boolean {
+    return this.receiveQueue.isWaiting;
+  }
+
   get hasPeerClosed(): boolean {
     return socketOptions()?.hasPeerClosed(this.#raw) === true;
   }

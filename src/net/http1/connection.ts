@@ -19,8 +19,8 @@ import { defaultSendLimits } from '../../wire/http2/limits.js';
 import type { Writer } from '../../wire/proto/writer.js';
 import { Account, callBytes, transitSizes } from '../../wire/transit/budget.js';
 import type { CallMemory } from '../../wire/transit/call-memory.js';
-import { readChunks } from '../accepted-socket.js';
 import { hasPeerClosed } from '../http2-socket.js';
+import { readPaced } from '../paced-socket.js';
 import { SocketLink } from '../socket-link.js';
 import type { Flushable } from '../turn.js';
 import { CachedHead } from './cached-head.js';
@@ -99,7 +99,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     this.#output = new Http1Output(socket, deps.turn.memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.
     socket.allowHalfOpen = true;
-    readChunks(socket, (chunk) => this.#onData(chunk));
+    readPaced(socket, deps.turn, this.account, (chunk) => this.#onData(chunk));
     socket.on('end', () => {
       this.#onInputEnd();
       this.#cancelIfAbandoned();
@@ -142,6 +142,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   tick(nowMs: number): void {
     // The linger timeout starts only once the last response has been flushed.
     if (this.#phase === 'end' && this.#output.queuedBytes > 0) this.#sinceMs = nowMs;
+    if (this.link.isInputWaiting && this.#phase !== 'end') this.#sinceMs = nowMs;
     const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#deps.limits;
     const bodyTimeoutMs = this.#isRetired ? closeGraceMs : requestTimeoutMs;
     const awaitsBody = this.#phase === 'body' && this.#exchange?.isReceived === false;

@@ -1,20 +1,22 @@
 /**
  * TLS handshakes of one listen URL. Connections that succeed are handed to the listener.
  *
- * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. If many clients connect
- * at once, only a few handshakes start in each turn, because each takes up to a millisecond of this thread.
+ * Each handshake has its own timeout, so one that stalls or fails does not delay other clients.
  *
  * Node gets a connection only once its first bytes are here. It then reads through buffers of at most 16 KiB. Otherwise
  * it would allocate 64 KiB or twice that, and keep them until the connection closes.
  */
 import { X509Certificate } from 'node:crypto';
 import { Socket } from 'node:net';
-import { performance } from 'node:perf_hooks';
 import { createServer, type Server, TLSSocket } from 'node:tls';
+import type { InputKind, InputPacer } from '../../wire/transit/input-pacer.js';
 import type { FileBacked } from '../file-backed.js';
+import { pacerOf } from '../paced-socket.js';
 import { connectionInfoOf, setCommonName } from '../socket-info.js';
+import { Turn } from '../turn.js';
 import { checkRemoteAddress } from './certificate-hosts.js';
 import { allowListOf, type CertificateRules, checkChain, Revocations, type VerifyResult } from './certificate-rules.js';
+import { PacedHandshakes } from './paced-handshakes.js';
 import { presentedChains } from './presented-chain.js';
 import { reloadingContext, type TlsContext } from './secure-context.js';
 import { forgetSecret, rawSocketOf, recordSecret, sendAlert } from './tls-alert.js';
@@ -45,10 +47,10 @@ export interface HandshakeOptions {
   readonly timeoutMs: number;
   /** Whether the hosts in a client's certificate must match its address. */
   readonly checksAddresses: boolean;
+  readonly pacer?: InputPacer;
+  /** The queue in which handshakes wait for their turn. */
+  readonly kind?: InputKind;
 }
-
-/** How much of a turn may be spent on starting handshakes. */
-const startMsMax = 4;
 
 export class Handshakes {
   readonly #server: Server;
@@ -61,13 +63,14 @@ export class Handshakes {
   readonly #timeoutMs: number;
   /** Whether the common name in a client's certificate counts as its user's name. */
   readonly #usesCommonName: boolean;
-  /** All connections whose handshake has not ended, including those in `#waiting`. */
+  /** All connections whose handshake has not ended, including those that wait for its start. */
   readonly #inProgress = new Set<Socket>();
-  readonly #waiting: Socket[] = [];
-  #isStarting = false;
+  readonly #pacing: PacedHandshakes;
 
   /** Throws if the settings contradict each other, if a file cannot be read, or if this Node cannot serve TLS. */
-  constructor(tls: TlsSettings, { timeoutMs, checksAddresses }: HandshakeOptions, events: HandshakeEvents) {
+  constructor(tls: TlsSettings, options: HandshakeOptions, events: HandshakeEvents) {
+    const { timeoutMs, checksAddresses, pacer = pacerOf(new Turn()), kind = 'handshake' } = options;
+    this.#pacing = new PacedHandshakes(pacer, kind, (socket) => this.#start(socket));
     this.#events = events;
     this.#timeoutMs = timeoutMs;
     const { cert, key, clientCert, clientKey, crl, ca } = tls;
@@ -93,7 +96,11 @@ export class Handshakes {
     });
     requirePrivateInterfaces(this.#server);
     this.#server.on('secureConnection', (socket) => void this.#onSecureConnection(socket));
-    if (requestCert) this.#server.on('keylog', (line, socket) => recordSecret(socket, 'server', line));
+    this.#server.on('keylog', (line, socket) => {
+      // This is the sign of a step before the last one, such as a ClientHello that arrived in parts.
+      this.#pacing.stepped();
+      if (requestCert) recordSecret(socket, 'server', line);
+    });
     this.#server.on('tlsClientError', (error, socket) => this.#onClientError(error, socket));
   }
 
@@ -115,26 +122,12 @@ export class Handshakes {
       if (socket.readableLength === 0) return void socket.destroy();
       clearTimeout(timer);
       socket.off('close', onClose);
-      this.#waiting.push(socket);
-      if (!this.#isStarting) this.#startWaiting(performance.now());
-    });
-  }
-
-  /** Starts the waiting handshakes, in this turn and in the following ones. */
-  #startWaiting(startedMs: number): void {
-    const socket = this.#waiting.shift();
-    this.#isStarting = socket !== undefined;
-    if (socket === undefined) return;
-    if (socket.destroyed) this.#inProgress.delete(socket);
-    else this.#start(socket);
-    // Node handles the ClientHello in the next tick, before this callback, so the elapsed time includes it.
-    process.nextTick(() => {
-      if (performance.now() - startedMs < startMsMax) this.#startWaiting(startedMs);
-      else setImmediate(() => this.#startWaiting(performance.now()));
+      this.#pacing.begin(socket);
     });
   }
 
   #start(socket: Socket): void {
+    if (socket.destroyed) return void this.#inProgress.delete(socket);
     // Set the context directly, because Node's `setSecureContext` accepts only options.
     Reflect.set(this.#server, '_sharedCreds', this.#context.value.secureContext);
     this.#server.emit('connection', socket);
@@ -146,6 +139,7 @@ export class Handshakes {
    */
   async #onSecureConnection(socket: TLSSocket): Promise<void> {
     const raw = rawSocketOf(socket);
+    this.#pacing.ended(raw);
     const onDisconnect = () => {
       this.#inProgress.delete(raw);
       socket.destroy();
@@ -178,6 +172,7 @@ export class Handshakes {
   }
 
   #onClientError(error: TlsError, socket: TLSSocket): void {
+    this.#pacing.ended(rawSocketOf(socket));
     if (!this.#inProgress.delete(rawSocketOf(socket))) return;
     this.#reject(socket, { error: tlsErrorText(error) });
   }

@@ -217,7 +217,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (head.timeoutMs !== Number.POSITIVE_INFINITY) {
       this.#deadlines.set(call, this.http2.nowMs + head.timeoutMs);
     }
-    if (head.method?.open !== undefined) head.method.open(call);
+    if (head.method?.open !== undefined) {
+      if (head.path === keepAlivePath) this.account.renewsLeases = true;
+      head.method.open(call);
+    }
     if (this.#catchUpUntilMs !== undefined) this.#endIfLongLived(call);
   }
 

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes, noBytes } from '../../base/bytes.js';
+import { pingTimeoutReason } from '../http2/connection.js';
 import { ChunkPool } from '../http2/output.js';
 import { TransitBudget } from '../transit/budget.js';
 import type { Claim, Lane } from '../transit/lane.js';
@@ -18,7 +19,7 @@ function setUp(responseBytes: number, connectionWindowBytes = 65_535) {
   const method: Method = { kind: 'unary', message: (call) => call.reply(new Uint8Array(responseBytes)) };
   const host = { pool: new ChunkPool(), nowMs: 0, wake() {} };
   const facts = { peer: '127.0.0.1:1', secure: false };
-  const link = { acknowledgedBytes: 0, queuedBytes: 0 };
+  const link = { acknowledgedBytes: 0, queuedBytes: 0, isInputWaiting: false };
   const server = createGrpcServer(new Map([[path, method]]), { transit }).connect({ ...host, facts, link });
   const client = new ClientConnection(host, { connectionWindowBytes, streamWindowBytes: 65_535 });
   const failures: string[] = [];
@@ -26,6 +27,8 @@ function setUp(responseBytes: number, connectionWindowBytes = 65_535) {
   return {
     transit,
     failures,
+    link,
+    http2: server.http2,
     call: (bytes: number) =>
       client.call(new CallHead(path, 'server'), new Uint8Array(bytes), {
         message() {},
@@ -64,6 +67,31 @@ function crowd(lane: Lane) {
   /** What the calls of the real connection hold. */
   return () => claims.reduce((bytes, claim) => bytes - (claim.isGranted ? claim.bytes : 0), lane.usedBytes);
 }
+
+test('a sender does not stall while its input waits for its turn', () => {
+  const { transit, link, call, pass } = setUp(1);
+  call(largeBytes);
+  pass(300, 200_000);
+  const heldBytes = crowd(transit.requests(largeBytes));
+  link.isInputWaiting = true;
+  pass(30_000, 0);
+  ok(heldBytes() >= largeBytes);
+  link.isInputWaiting = false;
+  pass(3000, 0);
+  equal(heldBytes(), 0);
+});
+
+test('a ping does not time out while the input waits for its turn', () => {
+  const { http2, pass } = setUp(1);
+  pass(300, 20_000);
+  http2.tick(8e6);
+  http2.isInputWaiting = true;
+  http2.tick(9e6);
+  equal(http2.failure, '');
+  http2.isInputWaiting = false;
+  http2.tick(9e6);
+  equal(http2.failure, pingTimeoutReason);
+});
 
 test('a response may wait long behind the other responses of its connection', () => {
   const { transit, failures, call, pass } = setUp(largeBytes);

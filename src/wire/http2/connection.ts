@@ -36,6 +36,8 @@ export class Connection<S extends Stream> implements FrameSink {
   readonly peer: PeerSettings<S>;
   /** Why the connection failed, for the log. */
   failure = '';
+  /** True while the peer's input waits for this process. The peer's silence then proves nothing. */
+  isInputWaiting = false;
 
   readonly #multiplexer: Multiplexer<S>;
   #lastReceivedMs = 0;
@@ -345,6 +347,11 @@ export class Connection<S extends Stream> implements FrameSink {
   tick(nowMs: number) {
     this.#setNow(nowMs);
     if (this.#state === 'failed') return;
+    if (this.#drain.isOverdue(nowMs)) this.#endDrain();
+    if (!this.isInputWaiting) this.#checkPeer(nowMs);
+  }
+
+  #checkPeer(nowMs: number): void {
     const { limits } = this;
     if (!this.#settingsSeen && nowMs - this.#createdMs >= limits.handshakeTimeoutMs) {
       return this.fail(errorCode.settingsTimeout, 'no preface in time');
@@ -353,7 +360,6 @@ export class Connection<S extends Stream> implements FrameSink {
     if (unfinishedMs >= limits.handshakeTimeoutMs) {
       return this.fail(errorCode.enhanceYourCalm, 'headers too slow');
     }
-    if (this.#drain.isOverdue(nowMs)) this.#endDrain();
     if (this.isServer) this.#multiplexer.receiveWindow.tick(this.#multiplexer.streams.newestId, nowMs);
     const due = this.#keepalive.poll(nowMs);
     if (due === 'ping') this.sender.ping(livenessPing, 0, false);

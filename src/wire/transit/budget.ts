@@ -164,6 +164,8 @@ export interface Link {
   readonly acknowledgedBytes: number;
   /** At least the bytes that were written and are not acknowledged yet. */
   readonly queuedBytes: number;
+  /** Whether input of the client waits for its turn. */
+  readonly isInputWaiting?: boolean;
 }
 
 /** What one connection holds. Whatever its claims do not cover counts against the pool. */
@@ -177,6 +179,8 @@ export class Account {
   /** The bytes of large requests that have arrived. A client may send its requests one by one, so they share their progress. */
   uploadedBytes = 0;
   isUploader = false;
+  /** Whether the connection has opened a stream of lease renewals. Its input then goes first. */
+  renewsLeases = false;
 
   constructor(
     readonly budget: TransitBudget,

@@ -92,8 +92,8 @@ class Reservation implements Holder {
    * not reached it, so the call advances while the link delivers the bytes up to its own.
    */
   progress(): number | undefined {
-    const progress = this.holder.progress();
     const { link } = this.account;
+    const progress = link?.isInputWaiting === true ? undefined : this.holder.progress();
     if (link === undefined || progress === undefined || progress !== this.#lastProgress) {
       this.#lastProgress = progress;
       this.#arrivedAtBytes = undefined;

@@ -1,0 +1,94 @@
+// Proves: real sockets whose input waits for its turn lose and reorder nothing, and a crowd's requests and handshakes
+// are spread over turns, even if it has connected long before.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { createHash, randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect, type Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
+import { duplexPair } from 'node:stream';
+import { type TestContext, test } from 'node:test';
+import { connect as connectTls } from 'node:tls';
+import { buffered } from '../http/exchange.js';
+import { setUp } from '../server/fixtures/echo-service.js';
+import { TransitBudget } from '../wire/transit/budget.js';
+import { listenerWith, ofServer, open, trusting } from './fixtures/tls-files.js';
+import { Http1Server, http1Limits } from './http1/server.js';
+import { Turn } from './turn.js';
+
+const hashOf = (bytes: Uint8Array) => createHash('sha1').update(bytes).digest('hex');
+
+/** Each look at the clock takes half a millisecond, so that a turn has time for a few chunks on any machine. */
+async function start(t: TestContext, scheme: 'http' | 'https', count: number) {
+  let nowMs = performance.now();
+  const turn = new Turn();
+  const listener = listenerWith({ turn, handshakeTimeoutMs: 1e6 });
+  const served = { total: 0 };
+  const hash = buffered(({ body }, respond) => {
+    served.total++;
+    respond({ status: 200, headers: {}, body: `<${hashOf(body)}>` });
+  });
+  const limits = { ...http1Limits(1 << 20), headersTimeoutMs: 1e6, halfCloseMs: undefined };
+  listener.serve({ grpc: setUp().server, http1: new Http1Server(hash, limits, turn, new TransitBudget()) });
+  const port = Number(new URL(await open(listener, scheme, scheme === 'https' ? ofServer : undefined)).port);
+  const sockets = Array.from({ length: count }, () => connect({ port, host: '127.0.0.1', allowHalfOpen: true }));
+  while (listener.connections < count) await new Promise(setImmediate);
+  for (let turns = 0; turns < count; turns++) await new Promise(setImmediate);
+  performance.now = () => (nowMs += 0.5);
+  t.after(() => Reflect.deleteProperty(performance, 'now'));
+  return { sockets, served, listener };
+}
+
+/** Returns the most that `count` has grown in one iteration of the event loop before `done` settles. */
+async function largestStep(count: () => number, done: Promise<unknown>): Promise<number> {
+  let [isDone, largest] = [false, 0];
+  const end = () => (isDone = true);
+  done.then(end, end);
+  for (let before = count(); !isDone; before = count()) {
+    await new Promise(setImmediate);
+    largest = Math.max(largest, count() - before);
+  }
+  await done;
+  return largest;
+}
+
+/** Sends the requests at once, closes its side, and compares the responses. */
+async function upload(socket: Socket, sizes: readonly number[]): Promise<void> {
+  const bodies = sizes.map((size) => randomBytes(size));
+  const headOf = ({ length }: Buffer) => Buffer.from(`POST / HTTP/1.1\r\nHost: h\r\nContent-Length: ${length}\r\n\r\n`);
+  socket.end(Buffer.concat(bodies.flatMap((body) => [headOf(body), body])));
+  const received = (await socket.toArray()).join('');
+  deepEqual(received.match(/(?<=<)\w+(?=>)/g), bodies.map(hashOf));
+}
+
+const secure = (socket: Socket) => connectTls({ ...trusting, socket, servername: 'localhost' });
+/** Includes a request that fills a small read exactly. */
+const sizesOf = (i: number) => [[10], [4046], [5000], [20_000], [150_000]][i % 5] as number[];
+
+for (const scheme of ['http', 'https'] as const)
+  test(`the uploads of a crowd over ${scheme} arrive intact, a few in each turn`, async (t) => {
+    const { sockets, served } = await start(t, scheme, 100);
+    const clients = scheme === 'http' ? sockets : sockets.map(secure);
+    if (scheme === 'https') await Promise.all(clients.map((client) => once(client, 'secureConnect')));
+    const uploads = Promise.all(clients.map((client, i) => upload(client, sizesOf(i))));
+    const mostAtOnce = await largestStep(() => served.total, uploads);
+    equal(served.total, 100);
+    ok(mostAtOnce <= 40, `${mostAtOnce} requests in one turn`);
+  });
+
+test('handshakes whose last messages arrive together end a few at a time', async (t) => {
+  const { sockets, listener } = await start(t, 'https', 60);
+  const answers: Promise<() => unknown>[] = [];
+  // Each client sends its ClientHello, and then reads nothing until all have their answers.
+  for (const socket of sockets) {
+    const [inner, outer] = duplexPair();
+    outer.pipe(socket);
+    answers.push(once(socket, 'readable').then(() => () => socket.pipe(outer)));
+    connectTls({ ...trusting, socket: inner, servername: 'localhost' }).on('error', () => {});
+  }
+  for (const read of await Promise.all(answers)) read();
+  const ended = async () => {
+    while (listener.unfinishedHandshakes > 0) await new Promise(setImmediate);
+  };
+  const mostAtOnce = await largestStep(() => -listener.unfinishedHandshakes, ended());
+  ok(mostAtOnce <= 30, `${mostAtOnce} handshakes ended in one turn`);
+});

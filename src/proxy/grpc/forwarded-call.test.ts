@@ -25,7 +25,7 @@ function hedgedRead(
   const attempts: never[] = [];
   const connection = {
     http2: { open: true, grantOwed: nothing, streamWindowBytes: 1 },
-    call: () => attempts[attempts.push({ connection, partBytesLeft: 0, cancel: nothing } as never) - 1],
+    call: () => attempts[attempts.push({ connection, partBytesLeft: 0, cancel: nothing, pause: nothing } as never) - 1],
   };
   const links = new Links(() => new Promise(nothing), {} as never);
   links.replace([
@@ -72,7 +72,7 @@ function hedgedRead(
   dispatcher.submit(call);
   call.hedge(links.all[1] as Link, '');
   refuse(1);
-  return { call, attempt, refuse, retry, sent, codes };
+  return { call, attempt, refuse, retry, sent, codes, client };
 }
 
 for (const [kind, event] of [
@@ -100,16 +100,32 @@ test('a response whose status is an error is dropped, and the call is retried on
   deepEqual(sent, [8]);
 });
 
-for (const [{ path }, end] of [
-  [kvService.range, 'refused'],
-  [kvService.deleteRange, 'failed'],
+for (const [{ path }, kind, end] of [
+  [kvService.range, 'unary', 'refused'],
+  [kvService.rangeStream, 'serverStream', 'refused'],
+  [kvService.deleteRange, 'unary', 'failed'],
 ] as const)
   test(`${path} is ${end} if its member fails in the middle of the response`, (t) => {
-    const { call, attempt, refuse, sent } = hedgedRead(t, 'unary', path);
+    const { call, attempt, refuse, sent } = hedgedRead(t, kind, path);
     Object.assign(attempt(0), { partBytesLeft: 1 });
     call.part(attempt(0), Uint8Array.of(7), 0, 1);
     refuse(0);
     deepEqual(sent, [7, end]);
+  });
+
+for (const [name, event] of [
+  ['is answered', (call, attempt) => call.ended(attempt, grpcCode.ok, '')],
+  ['fails', (call) => call.fail({ is: () => false } as never)],
+  ['is canceled', (call) => call.cancelByClient()],
+  ['is not read', (call, attempt) => call.part(attempt, Uint8Array.of(7), 0, 1)],
+] satisfies [string, (call: ForwardedCall, attempt: never) => void][])
+  test(`a call that ${name} frees its slot`, (t) => {
+    const { call, attempt, client } = hedgedRead(t, 'unary');
+    const release = t.mock.fn();
+    Object.assign(call, { slot: { release }, current: attempt(0), earlierAttempts: [] });
+    client.writable = false;
+    event(call, attempt(0));
+    equal(release.mock.callCount(), 1);
   });
 
 test('a response that is mapped is collected from the parts of one attempt', (t) => {

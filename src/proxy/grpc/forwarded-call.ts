@@ -20,6 +20,7 @@ import { retryableMethods } from '../../wire/grpc/retryable-methods.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import { transitSizes } from '../../wire/transit/budget.js';
 import type { RawResponse } from './cache/range-cache.js';
+import type { Slot } from './call-slots.js';
 import type { MessageRewriter } from './message-rewriter.js';
 import { extraWindowBytes } from './upstream.js';
 
@@ -49,6 +50,8 @@ export type SettledCallback = (client: ClientSide, request: Bytes, response: Raw
 
 export class ForwardedCall extends RequestCall {
   override readonly isStream: boolean;
+  /** See `CallSlots`. */
+  slot: Slot | undefined = undefined;
   readonly #client: ClientSide;
   readonly #route: Route;
   readonly #startedMs: number;
@@ -80,6 +83,7 @@ export class ForwardedCall extends RequestCall {
   cancelByClient(): void {
     if (this.isDone) return;
     this.finish();
+    this.slot?.release();
     this.cancelAttempts();
     if (!this.#hasResponded) this.dispatcher.onAbandoned(this);
   }
@@ -240,6 +244,7 @@ export class ForwardedCall extends RequestCall {
   /** The member goes on until it has used up the stream's window. */
   #pause(call: ClientCall): void {
     call.pause();
+    this.slot?.release(false);
     this.#client.memory.countInput(
       call.connection.http2.streamWindowBytes + (this.isStream ? this.#extraWindowBytes : 0),
     );
@@ -267,6 +272,8 @@ export class ForwardedCall extends RequestCall {
   }
 
   #settle(): void {
+    const bytes = this.request.length + (this.#response?.bytes.length ?? 0);
+    this.slot?.release(!this.#hasResponded && bytes <= transitSizes.smallBytes);
     this.#route.settled?.(this.#client, this.request, this.#response);
   }
 
@@ -275,9 +282,9 @@ export class ForwardedCall extends RequestCall {
     this.#response = undefined;
     this.#settle();
     // The rest of the response is lost, so only the client can repeat the read.
-    const isTruncated = this.#isInMessage && !this.isStream && code === grpcCode.unavailable;
-    if (isTruncated && this.#client.refuseStream !== undefined && canHedge(this.settings.traits.path, this.request))
-      this.#client.refuseStream();
+    const isTruncated = this.#isInMessage && code === grpcCode.unavailable;
+    const isRepeatable = isTruncated && (this.isStream || canHedge(this.settings.traits.path, this.request));
+    if (isRepeatable && this.#client.refuseStream !== undefined) this.#client.refuseStream();
     else this.#client.fail(code, text);
   }
 
@@ -294,5 +301,7 @@ export class ForwardedCall extends RequestCall {
     return this.settings.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
   }
 
-  protected override aborted(): void {}
+  protected override aborted(): void {
+    this.slot?.release();
+  }
 }

@@ -5,6 +5,7 @@ import { canHedge } from '../../client/channel/retry-policy.js';
 import { errors } from '../../wire/errors.js';
 import { type Call, grpcCode, type Method } from '../../wire/grpc/service.js';
 import { transitSizes } from '../../wire/transit/budget.js';
+import { Slot, type SlotPool } from './call-slots.js';
 import { ForwardedCall, type Route } from './forwarded-call.js';
 import { callOptionsOf, type Upstream } from './upstream.js';
 
@@ -22,15 +23,17 @@ export class Forwarding implements Method {
   readonly #path: string;
   readonly #upstream: Upstream;
   readonly #route: Route;
+  readonly #slots: SlotPool | undefined;
 
   constructor(
     { path, kind, isLongLived }: ForwardedMethod,
     upstream: Upstream,
-    { mapping, settled }: Partial<Pick<Route, 'mapping' | 'settled'>> = {},
+    { mapping, settled, slots }: Partial<Pick<Route, 'mapping' | 'settled'>> & { slots?: SlotPool | undefined } = {},
   ) {
     this.kind = kind;
     this.isLongLived = isLongLived;
     this.#path = path;
+    this.#slots = slots;
     this.#upstream = upstream;
     this.#route = { kind, isLongLived, mapping, settled, receivedBytesMax: upstream.receivedBytesMax };
   }
@@ -46,13 +49,16 @@ export class Forwarding implements Method {
     if (request.length > transitSizes.smallBytes && canHedge(this.#path, request) && !call.memory.leaveLane())
       return call.fail(errors.transitFull.code, errors.transitFull.text);
     const sent = this.#route.mapping?.request(request) ?? request;
-    if (sent instanceof Uint8Array) this.#begin(call, sent);
-    else call.fail(sent.code, sent.text);
+    if (!(sent instanceof Uint8Array)) return call.fail(sent.code, sent.text);
+    if (this.#slots === undefined) return this.#begin(call, sent);
+    const slot = this.#slots.take(call, (slot) => (call.ended ? slot.release() : this.#begin(call, sent, slot)));
+    if (!(call.state instanceof ForwardedCall)) call.state = slot;
   }
 
-  #begin(call: Call, request: Bytes): void {
+  #begin(call: Call, request: Bytes, slot?: Slot): void {
     this.#upstream.channel.submit(this.#path, callOptionsOf(call), (dispatcher, settings) => {
       const forwarded = new ForwardedCall(dispatcher, settings, call, this.#route, request);
+      forwarded.slot = slot;
       call.state = forwarded;
       return forwarded;
     });
@@ -60,6 +66,7 @@ export class Forwarding implements Method {
 
   canceled(call: Call): void {
     if (call.state instanceof ForwardedCall) call.state.cancelByClient();
+    else if (call.state instanceof Slot) call.state.release();
   }
 
   drained(call: Call): void {

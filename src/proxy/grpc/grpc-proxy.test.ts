@@ -5,6 +5,7 @@ import { after, test } from 'node:test';
 import { Channel } from '../../client/channel/channel.js';
 import { connect } from '../../client/connect.js';
 import type { Etcd } from '../../client/etcd.js';
+import { kvService } from '../../gen/api.js';
 import { startTestedMember } from '../../host/fixtures/member.js';
 import { startTestedProxy } from '../../host/fixtures/proxy.js';
 import { ofServer, testCa, validity } from '../../net/fixtures/tls-files.js';
@@ -28,6 +29,30 @@ async function proxied(options: Partial<GrpcProxyOptions> = {}) {
 
 const post = async (url: string, path: string, body: object): Promise<unknown> =>
   (await fetch(url + path, { method: 'POST', body: JSON.stringify(body) })).json();
+
+test("the proxy accepts requests of 4 MiB like etcd's, and larger ones if it may forward them", async () => {
+  const put = async (options: Partial<GrpcProxyOptions>, bytes: number) => {
+    const channel = new Channel({ endpoints: (await proxied(options)).url });
+    after(() => channel.close());
+    return channel.call(kvService.put, { key: Uint8Array.of(1), value: new Uint8Array(bytes) });
+  };
+  await rejects(put({}, 3e6), /trying to send message larger than max \(\d+ vs. 2097152\)/);
+  await rejects(put({}, 5e6), /received message larger than max \(\d+ vs. 4194304\)/);
+  // This is the member's limit.
+  await rejects(put({ sentBytesMax: 6e6 }, 5e6), /received message larger than max \(\d+ vs. 2097152\)/);
+  await rejects(put({ sentBytesMax: 6e6 }, 7e6), /received message larger than max \(\d+ vs. 6000000\)/);
+});
+
+test('more calls at once than the proxy has slots are all answered, and its writes keep their order', async () => {
+  const { client } = await proxied();
+  const puts = await Promise.all(Array.from({ length: 1500 }, (_, i) => client.put('many', String(i))));
+  const revisions = puts.map(({ revision }) => Number(revision));
+  deepEqual(
+    revisions,
+    revisions.toSorted((a, b) => a - b),
+  );
+  await client.delete('many');
+});
 
 test('reads, writes, leases, locks and elections', async () => {
   const { client } = await proxied();

@@ -59,6 +59,8 @@ export interface GrpcProxyOptions extends ServiceOptions {
   readonly log: Logger;
 }
 
+/** etcd's proxy accepts requests of grpc-go's default size, even if `--max-send-bytes` would forward larger ones. */
+const etcdReceivedBytesMax = 4 << 20;
 const tickMs = 100;
 /** The grace period for calls in flight at shutdown. */
 const graceMs = 5_000;
@@ -91,7 +93,7 @@ export class GrpcProxy {
     const calls = {
       counters: createMethodCounters(counters, methods),
       traffic: counters.client,
-      messageBytesMax: grpcDefaults.messageBytesMax,
+      messageBytesMax: Math.max(etcdReceivedBytesMax, options.sentBytesMax),
       slow: {
         longerThanMs: options.logsCalls === true ? -1 : Number.POSITIVE_INFINITY,
         clock: () => performance.now(),
@@ -109,7 +111,7 @@ export class GrpcProxy {
         ...options.families(),
       ],
     });
-    const httpLimits = http1Limits(calls.messageBytesMax);
+    const httpLimits = http1Limits(Math.max(grpcDefaults.messageBytesMax, options.sentBytesMax));
     const rules = { cors: options.cors ?? [], hostWhitelist: [] };
     // A proxy cannot tell whether the cluster has users.
     const state = { hasUsers: () => false, clientUrls: () => [advertised] };
@@ -122,7 +124,7 @@ export class GrpcProxy {
       grpc: createGrpcServer(methods, { ...calls, plain, transit, inflate: inflaters, ...limits }),
       http1: new Http1Server(serveClients, httpLimits, turn, transit),
     });
-    this.#metricsListener = new Listener({ turn, warnings });
+    this.#metricsListener = new Listener({ turn, warnings, isPriority: true });
     this.#metricsListener.serve({
       http1: new Http1Server(withPageCheck(rules, state, log, router(pages)), httpLimits, turn),
     });
@@ -147,6 +149,7 @@ export class GrpcProxy {
   #tick(nowMs: number): void {
     this.#transit.tick(nowMs);
     this.#gateway.tick(nowMs);
+    this.#services.callSlots.tick(nowMs);
     this.#services.watch.tick(nowMs);
     this.#services.keepAlive.tick(nowMs);
   }

@@ -10,6 +10,7 @@ import { decode, encode } from '../../wire/proto/table-codec.js';
 import { CachedMethod } from './cache/cached-method.js';
 import { RangeCache } from './cache/range-cache.js';
 import { isKvPath } from './cache/touched-spans.js';
+import { CallSlots } from './call-slots.js';
 import { type ForwardedMethod, Forwarding } from './forwarding.js';
 import { KeepAliveProxy } from './lease/keep-alive-method.js';
 import { memberListMethod, upstreamMemberList } from './member-list.js';
@@ -44,6 +45,7 @@ export interface ProxyServices {
   readonly sideChannels: readonly SideChannel[];
   readonly keepAlive: KeepAliveProxy;
   readonly cache: RangeCache;
+  readonly callSlots: CallSlots;
 }
 
 export function proxyServices(options: ServiceOptions, registration: Registration | undefined): ProxyServices {
@@ -82,6 +84,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
       return renewalChannel.channel;
     },
   };
+  const callSlots = new CallSlots((callback) => queueMicrotask(callback));
   const methods = new Map<string, Method>();
   for (const method of forwardedMethods) {
     const { path } = method;
@@ -89,14 +92,15 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
       namespace && keyedMethods.test(path) ? new NamespaceMapping(method.desc, namespace, memoryLimitBytes) : undefined;
     const settled = cacheClearingMethods.test(path) ? () => cache.clear() : undefined;
     const upstream = /\/Lease(Grant|Revoke)$/.test(path) ? leaseUpstream : options;
-    if (!isKvPath(path)) methods.set(path, new Forwarding(method, upstream, { mapping, settled }));
+    const slots = callSlots.poolOf(path);
+    if (!isKvPath(path)) methods.set(path, new Forwarding(method, upstream, { mapping, settled, slots }));
     else
       methods.set(
         path,
         new CachedMethod(
           path,
           { cache, namespace },
-          (settled) => new Forwarding(method, options, { mapping, settled }),
+          (settled) => new Forwarding(method, options, { mapping, settled, slots }),
         ),
       );
   }
@@ -111,7 +115,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   for (const { path, desc } of forwardedMethods)
     methods.set(path, filtered(methods.get(path) as Method, new RequestFilter(desc, { elementsMax })));
   if (namespace !== undefined) methods.set(txn, new PacedMethod(methods.get(txn) as Method));
-  return { methods, watch, sideChannels: [replayChannel, renewalChannel], keepAlive, cache };
+  return { methods, watch, sideChannels: [replayChannel, renewalChannel], keepAlive, cache, callSlots };
 }
 
 /** Limits a transaction under a namespace, because rewriting allocates several objects for each operation. */

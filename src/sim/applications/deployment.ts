@@ -164,9 +164,12 @@ export class Deployment {
     const upstream = { order: 'given', detectsHistoryReset: true, keepaliveTimeoutMs: 20_000 } as const;
     const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) }, upstreamLimits);
     const options = { channel, namespace: '', advertised: '', sentBytesMax: 1 << 21, receivedBytesMax: 1 << 30 };
-    const { methods, watch, sideChannels, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
+    const { methods, watch, sideChannels, keepAlive, callSlots } = proxyServices(
+      { ...options, ...settings },
+      undefined,
+    );
     const [grpc, turn] = [createGrpcServer(methods, {}), new Turn()];
-    const ticking = new Set<{ tick(nowMs: number): void }>([watch, keepAlive]);
+    const ticking = new Set<{ tick(nowMs: number): void }>([watch, keepAlive, callSlots]);
     this.#closeables.push(watch, keepAlive, ...sideChannels, channel);
     this.spawn(async () => {
       for (; ; await sleep(100)) for (const each of ticking) each.tick(this.nowMs);

@@ -76,7 +76,7 @@ const limits: Readonly<Record<string, number>> = {
   'writes in flight': unlimitedPlan.writeBytes,
   'write backlog': requestTimeoutMsOf(memberDefaults.electionMs) / 2,
   'uncommitted entries': unlimitedPlan.uncommittedBytes,
-  'requests queued': unlimitedPlan.waitingRequestBytes,
+  'requests that wait': unlimitedPlan.waitingBytes,
   'calls canceled': constant('src/wire/http2/flood-guard', 'resetsPerSecond'),
   'HTTP/2 frames': constant('src/wire/http2/flood-guard', 'overheadFramesPerSecond'),
   'request header timeout': http.headersTimeoutMs,

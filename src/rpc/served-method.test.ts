@@ -13,6 +13,7 @@ import { testDecisions } from '../server/fixtures/test-admission.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { FairShares } from './clients/fair-shares.js';
 import { Meter } from './clients/meter.js';
+import { WaitQueue } from './clients/wait-queue.js';
 import { LeaderMonitor } from './leader-monitor.js';
 import { ServedMethod } from './served-method.js';
 
@@ -83,7 +84,7 @@ function served(kind: Method['kind'] = 'bidi') {
   const leaders = new LeaderMonitor(raft);
   const store = new Store();
   const seen = new Seen(kind);
-  const waiting = { bytes: 0, bytesMax: 64 << 20 };
+  const waiting = new WaitQueue({ bytesMax: 64 << 20, requestTimeoutMs: 7000, decisions: testDecisions() });
   const guard = new Logins();
   const member = new Reader();
   return {
@@ -100,11 +101,11 @@ function served(kind: Method['kind'] = 'bidi') {
         },
       },
       leaderMonitor: leaders,
-      waiting,
+      queue: waiting,
       decisions: testDecisions(),
       meter: new Meter(allowAllGuard, 0),
       shares: new FairShares({
-        requestTimeoutMs: 7000,
+        queue: waiting,
         busyMs: () => 0,
         decisions: testDecisions(),
         writeBytesMax: 128 << 20,
@@ -172,9 +173,9 @@ test('the memory of waiting messages is bounded', () => {
   store.active = true;
   const calls = Array.from({ length: 70 }, () => new RecordingCall(method, '/p'));
   for (const call of calls) call.write(new Uint8Array(1 << 20));
-  equal(calls.filter(({ status }) => status?.text === 'etcdserver: too many requests').length, 7);
+  equal(calls.filter(({ status }) => status?.text === 'etcdserver: too many requests').length, 6);
   store.end();
-  equal(seen.events.length, 70 + 63);
+  equal(seen.events.length, 70 + 64);
   equal(waiting.bytes, 0);
 });
 

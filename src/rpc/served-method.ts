@@ -18,11 +18,9 @@ import type { FairShares } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { QuotaGate } from './clients/quota-gate.js';
 import type { Lane } from './clients/request-queue.js';
+import type { WaitQueue } from './clients/wait-queue.js';
 import type { LeaderMonitor } from './leader-monitor.js';
 import { reject, rejectUnproposed } from './responder.js';
-
-/** Estimated memory of a waiting message, in addition to its bytes. */
-const messageOverheadBytes = 500;
 
 export interface ServedMethodDeps {
   readonly mode: Pick<Mode, 'current'>;
@@ -30,8 +28,7 @@ export interface ServedMethodDeps {
   /** Handles exceptions that the method throws, for example when it reads a corrupt value. */
   readonly boundary: Pick<ErrorBoundary, 'handleError'>;
   readonly leaderMonitor: LeaderMonitor;
-  /** The memory that the waiting messages of all methods take. Beyond the limit, messages are rejected. */
-  readonly waiting: { bytes: number; readonly bytesMax: number };
+  readonly queue: WaitQueue;
   readonly decisions: AdmissionDecisions;
   readonly filter?: RequestFilter | undefined;
   readonly meter: Meter;
@@ -74,17 +71,13 @@ export class ServedMethod implements Method {
     // Logins cannot be applied during a snapshot install. The Go client retries a login only on a deadline error.
     if (isInstalling && duringInstall !== undefined)
       return reject(call, this.kind === 'unary' ? 'contextDeadlineExceeded' : 'readInterrupted');
-    const { waiting, decisions, leaderMonitor } = this.#deps;
+    const { queue, decisions, leaderMonitor } = this.#deps;
     if (this.kind === 'unary' && leaderMonitor.rejectIfNoLeader(call)) return;
-    const heldBytes = end - start + messageOverheadBytes;
-    if (waiting.bytes + heldBytes > waiting.bytesMax) return reject(call, decisions.reject('queueFull', call.usage));
+    if (!queue.admits(call)) return reject(call, decisions.reject('queueFull', call.usage));
     decisions.record(isInstalling ? 'restoring' : 'loginNotApplied', call.usage);
-    waiting.bytes += heldBytes;
     const copy = bytes.slice(start, end);
-    this.#whenReady(call, () => {
-      waiting.bytes -= heldBytes;
-      if (!call.ended) this.#start(call, copy, 0, copy.length);
-    });
+    const proceed = queue.awaitEvent(call, copy.length, () => call.ended || this.#start(call, copy, 0, copy.length));
+    this.#whenReady(call, proceed);
   }
 
   halfClosed(call: Call): void {
@@ -150,10 +143,10 @@ export class ServedMethod implements Method {
     return quotaGate === undefined || mode.current === 'halted' || quotaGate.admit(call, bytes, this.#resume);
   }
 
-  /** Requeues a request after its quota wait, because many such waits expire in the same turn. */
+  /** Makes a request await its turn after its quota wait, because many such waits expire in the same turn. */
   readonly #resume = (call: Call, copy: Bytes): void => {
     if (!call.ended)
-      this.#deps.shares.enqueue(call, this.#lane ?? 'write', copy.length, () =>
+      this.#deps.queue.awaitTurn(call, this.#lane ?? 'write', copy.length, () =>
         this.#deliver(call, copy, 0, copy.length),
       );
   };

@@ -82,11 +82,11 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { duringInstall: true, run: () => services.peerLessor.tick() },
     // Ages the per-client and per-prefix request counts every 5 s.
     { duringInstall: true, run: (nowMs) => services.meter.tick(nowMs) },
-    // Rejects requests that have waited a full request timeout for their client's fair share.
-    { duringInstall: true, run: (nowMs) => services.shares.tick(nowMs) },
+    // Ends rate-limit delays, which last up to 500 ms, and rejects writes that have waited a full request timeout.
+    { duringInstall: true, run: (nowMs) => services.queue.tick(nowMs) },
     // Makes stalled clients give way to those that wait for memory: watchers after 0.3 s, senders after 2 s, readers after 5 s.
     { duringInstall: true, run: (nowMs) => services.transit.tick(nowMs) },
-    // With --quotas-file, applies changed rules, and ends rate-limit delays, which last up to 500 ms.
+    // With --quotas-file, applies changed rules, and checks whether this member lags.
     { run: (nowMs) => services.quotaGate?.tick(nowMs) },
     // Compares hashes with the peers, at most once per --hash-check-interval (1 min).
     { run: (nowMs) => services.hashCheck.tick(nowMs) },

@@ -222,8 +222,7 @@ export class Server {
   /** Rejects all pending and future requests. */
   stop(): void {
     this.scheduler.stop();
-    this.services.shares.stop();
-    this.services.quotaGate?.stop();
+    this.services.queue.stop();
     this.assembled.boundary.run(() => this.assembled.member.stop());
     this.assembled.store.values.space?.stopWaiting();
   }

@@ -28,6 +28,7 @@ import { Meter } from '../rpc/clients/meter.js';
 import { Mover } from '../rpc/clients/mover.js';
 import { QuotaGate } from '../rpc/clients/quota-gate.js';
 import { UserLimits } from '../rpc/clients/user-limits.js';
+import { WaitQueue } from '../rpc/clients/wait-queue.js';
 import { clusterMethods } from '../rpc/cluster.js';
 import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
@@ -126,8 +127,13 @@ export function memberServices(
     },
   });
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit), connections);
-  const shares = new FairShares({
+  const queue = new WaitQueue({
+    bytesMax: assembled.budget.waitingBytes,
     requestTimeoutMs: member.requestTimeoutMs,
+    decisions,
+  });
+  const shares = new FairShares({
+    queue,
     busyMs: assembled.thread.busyMs,
     decisions,
     writeBytesMax: assembled.budget.writeBytes,
@@ -198,9 +204,7 @@ export function memberServices(
     assembled.options.hashCheckMs,
   );
   const leaderMonitor = new LeaderMonitor(member);
-  const waitingBytesMax = assembled.budget.quotaWaitBytes;
-  const quotaGate =
-    quotas && new QuotaGate({ quotas, responder, decisions, maxTxnOps, maxRequestBytes, waitingBytesMax });
+  const quotaGate = quotas && new QuotaGate({ quotas, responder, decisions, maxTxnOps, maxRequestBytes, queue });
   const common = {
     quotaGate,
     mode,
@@ -208,7 +212,7 @@ export function memberServices(
     boundary,
     leaderMonitor,
     decisions,
-    waiting: { bytes: 0, bytesMax: assembled.budget.waitingRequestBytes },
+    queue,
     member,
     meter,
     shares,
@@ -240,6 +244,7 @@ export function memberServices(
     connections,
     mover,
     renewers,
+    queue,
     shares,
     admission,
     transit,
@@ -247,8 +252,6 @@ export function memberServices(
     quotas,
     userLimits,
     quotaGate,
-    /** The memory used by messages that wait for a snapshot install or a login. */
-    waiting: common.waiting,
   };
 }
 

@@ -64,10 +64,8 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
      * forwarded proposals beyond it, and their clients would time out.
      */
     uncommittedBytes: buffer(5 * writeBytes),
-    /** Requests that wait for a restore or a login. */
-    waitingRequestBytes: buffer(64 * mib),
-    /** Requests that wait for a quota. */
-    quotaWaitBytes: Math.max(buffer(16 * mib), 4 * mib),
+    /** Requests that wait for their handler. Even a small member absorbs a burst of thousands of calls. */
+    waitingBytes: Math.max(buffer(writeBytes), 16 * mib),
     /** Each thread uses about 10 MB. */
     passwordThreads: 16 * bufferScale,
   };

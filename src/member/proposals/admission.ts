@@ -36,14 +36,14 @@ export const reasons = {
   /** That budget has no room even to wait, or the client has stalled while others wait. gRPC may reset the stream instead. */
   transitFull: 'transitFull',
 
-  // On arrival. These concern reads too. The queues are in `rpc/served-method.ts` and `rpc/clients/fair-shares.ts`.
+  // On arrival. These concern reads too. They wait in `rpc/clients/wait-queue.ts`, as do those that quotas delay.
   /** A snapshot from the leader is replacing the store. */
   restoring: 'wait',
   /** This member has not applied the login that created the caller's token. */
   loginNotApplied: 'wait',
   /** The client has used its share of this turn, or has its share of writes in flight. */
   clientShare: 'wait',
-  /** The queue of requests that wait for one of the reasons above has reached its memory limit. */
+  /** The queue of waiting requests has reached its memory limit. */
   queueFull: 'tooManyRequests',
   /** The write has waited for its client's share for a full request timeout. */
   queueTimeout: 'tooManyRequests',

@@ -9,12 +9,14 @@ import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { testDecisions } from '../../server/fixtures/test-admission.js';
 import { FairShares } from './fair-shares.js';
 import type { Lane } from './request-queue.js';
+import { WaitQueue } from './wait-queue.js';
 
 /** Each request takes 0.3 ms. */
 function member() {
   let nowMs = 0;
+  const queue = new WaitQueue({ bytesMax: 16 << 20, requestTimeoutMs: 7000, decisions: testDecisions() });
   const shares = new FairShares({
-    requestTimeoutMs: 7000,
+    queue,
     busyMs: () => nowMs,
     decisions: testDecisions(),
     writeBytesMax: 8 << 20,
@@ -34,7 +36,7 @@ function member() {
       } else shares.delay(call, lane, bytes, begin);
       return call;
     });
-  return { shares, send, started, loud: new Usage('loud'), quiet: new Usage('quiet') };
+  return { queue, shares, send, started, loud: new Usage('loud'), quiet: new Usage('quiet') };
 }
 
 const statusesOf = (calls: RecordingCall[]) => [...new Set(calls.map(({ status }) => status?.text ?? 'waits'))];
@@ -83,12 +85,12 @@ test('a client may have a megabyte in flight beside others, as a disk that turns
 });
 
 test('only the client above its share is refused, and no write waits beyond its timeout', () => {
-  const { shares, send, loud, quiet } = member();
+  const { queue, send, loud, quiet } = member();
   send(quiet, 1);
   const flood = send(loud, 100, 'write', 1 << 20);
   deepEqual(statusesOf(flood), ['', 'waits', 'etcdserver: too many requests']);
   deepEqual(statusesOf(send(quiet, 5, 'write')), ['waits']);
-  shares.tick(7001);
+  queue.tick(7001);
   deepEqual(statusesOf(flood), ['', 'etcdserver: too many requests']);
 });
 

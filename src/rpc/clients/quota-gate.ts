@@ -16,17 +16,17 @@ import { type Bytes, noBytes } from '../../base/bytes.js';
 import { quotaText } from '../../diagnosis/quotas.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
 import type { AdmissionDecisions } from '../../member/proposals/admission.js';
-import { callOverheadBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
 import { budgets, type Tenant } from '../../quotas/tenant.js';
 import type { WriteGrowth } from '../../quotas/write-growth.js';
-import { errors } from '../../wire/errors.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';
 import { CallContext } from '../call-context.js';
 import { type Responder, reject, rejectUnproposed } from '../responder.js';
 import { classifyRequest, hasOperation, type RequestLimits } from './limited-requests.js';
 import { userOf } from './user-limits.js';
+import type { WaitQueue } from './wait-queue.js';
 
 const waitMsMax = 500;
 
@@ -37,21 +37,11 @@ export interface QuotaGateDeps extends RequestLimits {
   readonly quotas: Quotas;
   readonly responder: Responder;
   readonly decisions: AdmissionDecisions;
-  /** The memory limit for delayed requests. Small writes may use up to twice this, and delayed rejections half. */
-  readonly waitingBytesMax: number;
-}
-
-interface DelayedCall {
-  readonly call: Call;
-  readonly untilMs: number;
-  readonly heldBytes: number;
-  readonly proceed: () => void;
+  readonly queue: WaitQueue;
 }
 
 export class QuotaGate {
   readonly #deps: QuotaGateDeps;
-  #waiting: DelayedCall[] = [];
-  #heldBytes = 0;
   /** Keys whose puts have used the rate reserve since `#clearedMs`. Stops one hot key from draining the reserve. */
   readonly #reservePutKeys = new Set<string>();
   #clearedMs = 0;
@@ -77,21 +67,21 @@ export class QuotaGate {
     const growth = checksPrefixes ? quotas.growthOf(request) : undefined;
     const overSize = growth && quotas.checkSizeLimit(growth);
     if (overSize !== undefined) {
-      const hasCapacity = this.#hasCapacity(growth?.isSmall ? 1.5 : 1);
-      if (hasCaughtUp || member.canReadLocally || !hasCapacity) this.#prepareRejection(call, 'tenantSize', overSize)();
+      if (hasCaughtUp || member.canReadLocally || !this.#mayWait(call, growth))
+        this.#prepareRejection(call, 'tenantSize', overSize)();
       else this.#catchUp(call, bytes.slice(), resume);
       return false;
     }
     if (growth !== undefined) this.#lastWriteMs = member.nowMs();
     const lags = !hasCaughtUp && this.#lastWriteMs - this.#lagCheckStartedMs >= waitMsMax;
     if (growth !== undefined && lags && quotas.growsLimitedTenant(growth)) {
-      if (this.#hasCapacity(growth.isSmall ? 1.5 : 1)) this.#catchUp(call, bytes.slice(), resume);
+      if (this.#mayWait(call, growth)) this.#catchUp(call, bytes.slice(), resume);
       else reject(call, this.#deps.decisions.reject('queueFull', call.usage));
       return false;
     }
     const user = quotas.hasUserRules ? userOf(quotas, guard, call, caller) : undefined;
     if (growth?.isExempt(user)) return true;
-    const throttled = quotas.throttle(user, growth, this.#hasCapacity(1) ? waitMsMax : 0);
+    const throttled = quotas.throttle(user, growth, this.#mayWait(call) ? waitMsMax : 0);
     if (throttled === 0) return true;
     if (typeof throttled === 'number') this.#delay(call, bytes.slice(), throttled, resume);
     else if (growth !== undefined && this.#tryUseReserve(user, growth))
@@ -100,8 +90,9 @@ export class QuotaGate {
     return false;
   }
 
-  #hasCapacity(share: number): boolean {
-    return this.#heldBytes < share * this.#deps.waitingBytesMax;
+  /** Small writes, such as those of a leader election, may wait even if their client has a flood waiting. */
+  #mayWait(call: Call, growth?: WriteGrowth): boolean {
+    return growth?.isSmall === true ? this.#deps.queue.isBelow(2) : this.#deps.queue.admits(call);
   }
 
   /** Measures this member's lag with a background read index, so that writes on a healthy member never wait. */
@@ -123,25 +114,17 @@ export class QuotaGate {
   #catchUp(call: Call, copy: Bytes, resume: Resume): void {
     const { responder } = this.#deps;
     if (responder.rejectIfNoLeader(call)) return;
-    const heldBytes = copy.length + callOverheadBytes;
-    this.#heldBytes += heldBytes;
-    responder.member.readIndex({
-      context: new CallContext(call),
-      confirmed: () => {
-        this.#heldBytes -= heldBytes;
-        if (this.admit(call, copy, resume, true)) resume(call, copy);
-      },
-      failed: (error) => {
-        this.#heldBytes -= heldBytes;
-        rejectUnproposed(call, error);
-      },
+    const proceed = this.#deps.queue.awaitEvent(call, copy.length, (error?: ErrorName) => {
+      if (error !== undefined) rejectUnproposed(call, error);
+      else if (this.admit(call, copy, resume, true)) resume(call, copy);
     });
+    responder.member.readIndex({ context: new CallContext(call), confirmed: () => proceed(), failed: proceed });
   }
 
   /** Charges an update to the rate reserve for its kind. Returns false if there is none or it is exhausted. */
   #tryUseReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
     const { reserveBudget, firstKey } = growth;
-    if (reserveBudget === undefined || !this.#hasCapacity(2)) return false;
+    if (reserveBudget === undefined || !this.#deps.queue.isBelow(2)) return false;
     const name = reserveBudget === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
     if (name !== undefined && this.#reservePutKeys.has(name)) return false;
     if (typeof this.#deps.quotas.throttle(user, growth, waitMsMax, reserveBudget) !== 'number') return false;
@@ -158,7 +141,7 @@ export class QuotaGate {
   /** Rejects the call after a delay, to slow down clients that retry immediately. */
   #rejectSlowly(call: Call, exceeded: TenantLimit): void {
     const send = this.#prepareRejection(call, 'tenantRate', exceeded);
-    if (this.#hasCapacity(0.5)) this.#wait(call, 0, waitMsMax, send);
+    if (this.#deps.queue.isBelow(0.5)) this.#wait(call, 0, waitMsMax, send);
     else send();
   }
 
@@ -173,9 +156,7 @@ export class QuotaGate {
   }
 
   #wait(call: Call, bytes: number, waitMs: number, proceed: () => void): void {
-    const heldBytes = bytes + callOverheadBytes;
-    this.#heldBytes += heldBytes;
-    this.#waiting.push({ call, heldBytes, proceed, untilMs: this.#deps.responder.member.nowMs() + waitMs });
+    this.#deps.queue.awaitTime(call, bytes, this.#deps.responder.member.nowMs() + waitMs, proceed);
   }
 
   tick(nowMs: number): void {
@@ -185,16 +166,6 @@ export class QuotaGate {
       this.#reservePutKeys.clear();
       this.#clearedMs = nowMs;
     }
-    const due = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
-    this.#waiting = this.#waiting.filter(({ untilMs }) => untilMs > nowMs);
-    for (const { heldBytes, proceed } of due) {
-      this.#heldBytes -= heldBytes;
-      proceed();
-    }
-  }
-
-  stop(): void {
-    for (const { call } of this.#waiting.splice(0)) reject(call, 'stopped');
   }
 }
 

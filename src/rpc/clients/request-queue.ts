@@ -2,6 +2,7 @@
  * The waiting requests of one client in one lane. They start in order, except that reads go round-robin by connection.
  * So a get does not wait behind the lists of another process that happens to have the same user or address.
  */
+import { check } from '../../base/check.js';
 import type { Usage } from '../../base/metrics/usage.js';
 import { callOverheadBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
@@ -47,22 +48,20 @@ export class RequestQueue {
     this.bytes += bytes + callOverheadBytes;
   }
 
-  /** `request` must be `first`. */
-  remove(request: QueuedRequest): void {
+  /** Removes `first`, and moves its connection to the end of the round-robin order. */
+  shift(): QueuedRequest {
+    const list = this.#lists.values().next().value;
+    check(list !== undefined, 'an empty queue gets no turn');
+    const request = list.first;
     const key = this.#keyOf(request.call);
-    const list = this.#lists.get(key);
     this.bytes -= request.bytes + callOverheadBytes;
-    if (list === undefined || request.next === undefined) return void this.#lists.delete(key);
+    if (request.next === undefined || this.#lists.size > 1) this.#lists.delete(key);
+    if (request.next === undefined) return request;
     list.first = request.next;
+    this.#lists.set(key, list);
     // Unlink the request. Garbage in V8's old generation would otherwise keep all later requests alive.
     request.next = undefined;
-  }
-
-  /** Moves the connection of `call` to the end of the round-robin order. */
-  rotate(call: Call): void {
-    const key = this.#keyOf(call);
-    const list = this.#lists.size > 1 ? this.#lists.get(key) : undefined;
-    if (list !== undefined && this.#lists.delete(key)) this.#lists.set(key, list);
+    return request;
   }
 
   #keyOf(call: Call): object | undefined {

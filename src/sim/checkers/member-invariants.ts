@@ -120,12 +120,11 @@ export class MemberInvariants {
   /** Names what is still in flight, or returns undefined if nothing is. */
   get leftover(): string | undefined {
     const { member, store } = this.#server.assembled;
-    const { waiting, shares } = this.#server.services;
+    const { queue } = this.#server.services;
     const counts = {
       proposals: member.pendingProposals,
       reads: member.waiting.reads,
-      'bytes of waiting messages': waiting.bytes,
-      'delayed requests': Number(shares.hasWork),
+      'bytes of waiting requests': queue.bytes,
       'pinned readers': store.pins.size,
     };
     return Object.entries(counts).find(([, count]) => count !== 0)?.[0];

@@ -3,6 +3,7 @@
 import { join, resolve } from 'node:path';
 import { check } from '../base/check.js';
 import type { Logger } from '../base/logger.js';
+import { memoryPlanOf } from '../base/memory-plan.js';
 import type { DiskCounters } from '../base/metrics/counters.js';
 import { Unservable } from '../base/storage/unservable.js';
 import { type DataDirectory, makeDataDirectory } from '../formats/wal/data-directory.js';
@@ -10,7 +11,6 @@ import type { LogFiles } from '../formats/wal/entry-reader.js';
 import { metadataBytes } from '../formats/wal/records.js';
 import { SnapDirectory } from '../formats/wal/snap-directory.js';
 import { snapDbName } from '../formats/wal/snap-file.js';
-import { memoryPlanOf } from '../member/config/memory-plan.js';
 import type { RecoveredLog } from '../member/log/recovered-log.js';
 import type { SnapshotSample, WalBatch } from '../member/ports/world.js';
 import { repairConfState } from '../member/records/etcd-membership.js';

@@ -12,9 +12,9 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { errorText } from '../../base/error-text.js';
+import { cacheSizesMax } from '../../base/memory-plan.js';
 import { DiskCounters } from '../../base/metrics/counters.js';
 import type { DiskSpace } from '../../base/storage/disk-space.js';
-import { cacheSizesMax } from '../../member/config/memory-plan.js';
 import type { BlockVisitor, CompressedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import type { Io } from '../io.js';

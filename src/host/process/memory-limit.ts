@@ -7,7 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { freemem, totalmem } from 'node:os';
 import { posix } from 'node:path';
-import { connectionBytesOf, memoryPlanOf } from '../../member/config/memory-plan.js';
+import { connectionBytesOf, memoryPlanOf } from '../../base/memory-plan.js';
 
 const rereadMs = 2000;
 

@@ -1,9 +1,9 @@
 /** The configuration of a member, fixed at its start. */
 
 import type { ClusterId, MemberId } from '../../base/ids.js';
+import { cacheSizesMax } from '../../base/memory-plan.js';
 import { sliceCost } from '../../base/tasks/work.js';
 import type { AutoCompaction } from '../../mvcc/auto-compaction.js';
-import { cacheSizesMax } from './memory-plan.js';
 
 export interface MemberOptions {
   readonly memberId: MemberId;

@@ -1,12 +1,12 @@
 /** Creates a member's raft node, with etcd's settings and with this member's randomness, log and applied index. */
 import { check } from '../../base/check.js';
 import type { Logger } from '../../base/logger.js';
+import { memoryPlanOf } from '../../base/memory-plan.js';
 import { type Member as ClusterMember, encodeContext } from '../../cluster/member.js';
 import { defaults } from '../../raft/config.js';
 import type { RaftLogger } from '../../raft/logger.js';
 import { RawNode } from '../../raft/raw-node.js';
 import type { Storage } from '../../raft/storage.js';
-import { memoryPlanOf } from '../config/memory-plan.js';
 import type { MemberOptions } from '../config/options.js';
 import type { World } from '../ports/world.js';
 

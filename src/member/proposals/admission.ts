@@ -3,7 +3,7 @@
  * under its reason in `quorate_admission_verdicts_total`, and is logged at the level `debug`.
  *
  * A write is checked on its connection, when it arrives, when it is decoded, and when it is proposed. It can then still
- * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `../config/memory-plan.ts`
+ * stall on its way to a commit. `reasons` lists what can stop it at each of these points. `base/memory-plan.ts`
  * has the limits in bytes, and `docs/how-to/monitoring.md` says what to do about each reason.
  *
  * These rejections are decided elsewhere, and are not counted here:

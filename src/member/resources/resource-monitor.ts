@@ -8,9 +8,9 @@
  */
 
 import { idToHex, type MemberId } from '../../base/ids.js';
+import { type MemoryPlan, memoryPlanOf } from '../../base/memory-plan.js';
 import type { ServerCounters } from '../../base/metrics/counters.js';
 import { unreservedShare } from '../../diagnosis/thresholds.js';
-import { type MemoryPlan, memoryPlanOf } from '../config/memory-plan.js';
 import type { Mode } from '../ports/mode.js';
 import {
   areMostLow,

@@ -12,6 +12,8 @@ import { AuthStore } from '../../auth/store.js';
 import type { Tokens } from '../../auth/tokens.js';
 import { UserGuard } from '../../auth/user-guard.js';
 import type { Logger } from '../../base/logger.js';
+import type { MemoryPlan } from '../../base/memory-plan.js';
+import { memoryPlanOf } from '../../base/memory-plan.js';
 import type { Counters, LeaseCounters } from '../../base/metrics/counters.js';
 import { Unservable } from '../../base/storage/unservable.js';
 import { withBudget } from '../../base/tasks/work.js';
@@ -29,8 +31,6 @@ import { Store } from '../../mvcc/store.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { storeLease } from '../../v2/marker-leases.js';
 import { V2Store } from '../../v2/store.js';
-import type { MemoryPlan } from '../config/memory-plan.js';
-import { memoryPlanOf } from '../config/memory-plan.js';
 import type { MemberOptions } from '../config/options.js';
 import { loadMembers } from '../records/recorded-members.js';
 

@@ -9,8 +9,8 @@
  * Streams, such as keep-alives and watches, never wait.
  */
 
+import { unlimitedPlan } from '../../base/memory-plan.js';
 import type { Usage } from '../../base/metrics/usage.js';
-import { unlimitedPlan } from '../../member/config/memory-plan.js';
 import type { AdmissionDecisions } from '../../member/proposals/admission.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { reject } from '../responder.js';

@@ -1,7 +1,7 @@
 /** The warnings about `--quotas-file` that `--check-config` prints and a member logs. */
 
+import { memoryPlanOf } from '../../../base/memory-plan.js';
 import { unreservedShare } from '../../../diagnosis/thresholds.js';
-import { memoryPlanOf } from '../../../member/config/memory-plan.js';
 import { configuredSpanMs } from '../../../quotas/history-span.js';
 import type { Rule } from '../../../quotas/rules.js';
 import { historyWarnings, ruleWarnings } from '../../../quotas/warnings.js';

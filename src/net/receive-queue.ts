@@ -27,7 +27,7 @@ export class ReceiveQueue {
   /** Called when a large request begins or ends. */
   onUpload: (() => void) | undefined;
   /** Undefined if the connection's input is never held back. */
-  reader: { readonly isWaiting: boolean } | undefined;
+  reader: { readonly isWaiting: boolean; readonly servedCount: number } | undefined;
   readonly #socket: object;
   #input: Input = 'open';
   #shareBytes = Number.POSITIVE_INFINITY;

@@ -124,13 +124,22 @@ test('an excess resets just enough stalled connections, and no idle or slow one'
 
 test('a connection whose input waits for its turn has not stalled', () => {
   const { world, add, pass } = setUp();
-  const reader = { isWaiting: true };
+  const reader = { isWaiting: true, servedCount: 0 };
   for (const socket of add(1200, 64 * kib)) ReceiveQueue.of(socket).reader = reader;
   pass(20_000);
   equal(world.resets, 0);
   reader.isWaiting = false;
+  pass(20_000, () => reader.servedCount++);
+  equal(world.resets, 0);
   pass(4000);
   equal(world.resets, 1200 - 1024);
+});
+
+test('a connection with one small message on its way is not reset', () => {
+  const { add, pass } = setUp();
+  const [renewing, frozen] = [add(1, 2 * kib), add(2000, 64 * kib)];
+  pass(20_000);
+  deepEqual([renewing, frozen].map(resetsOf), [0, 2000 - 1023]);
 });
 
 test('far above the budget, a short stall is enough', () => {

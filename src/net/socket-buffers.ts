@@ -27,6 +27,8 @@ const thresholds = [
 ] as const;
 /** All sockets are measured only if a sample suggests that their queues exceed this share of the limit. */
 const watchedShare = 1 / 8;
+/** Resetting a connection that holds so little frees nothing, and it may only wait for one lost packet of a renewal. */
+const sparedBytesMax = 8192;
 const sampleSize = 32;
 const checkMs = 200;
 
@@ -159,8 +161,9 @@ export class SocketBuffers {
 
   #resetStalled(options: SocketOptions): void {
     const [nowMs, limitBytes] = [this.#deps.nowMs(), this.#deps.limitBytes()];
-    const holders = [...this.#sockets].filter((usage) => measure(usage, options, nowMs) > 0);
-    let totalBytes = holders.reduce((sum, { queuedBytes }) => sum + queuedBytes, 0);
+    let totalBytes = 0;
+    for (const usage of this.#sockets) totalBytes += measure(usage, options, nowMs);
+    const holders = [...this.#sockets].filter(({ queuedBytes }) => queuedBytes > sparedBytesMax);
     for (const { socket, queuedBytes, movedMs } of holders.sort((a, b) => a.movedMs - b.movedMs)) {
       const threshold = thresholds.find(({ share }) => totalBytes > share * limitBytes);
       if (threshold === undefined || nowMs - movedMs < threshold.stallMs) return;
@@ -175,8 +178,11 @@ export class SocketBuffers {
 /** Updates `usage`, and returns its queued bytes. A connection stalls only while it has some, and is being read. */
 function measure(usage: Usage, options: SocketOptions, nowMs: number): number {
   usage.queuedBytes = options.queuedBytes(usage.socket);
-  const movedBytes = usage.queuedBytes === 0 ? -1 : options.acknowledgedBytes(usage.socket) + usage.socket.bytesRead;
-  if (movedBytes !== usage.movedBytes || ReceiveQueue.of(usage.socket).isWaiting) usage.movedMs = nowMs;
+  const { isWaiting, reader } = ReceiveQueue.of(usage.socket);
+  // `bytesRead` misses what is read when waiting input is served.
+  const readBytes = usage.socket.bytesRead + (reader?.servedCount ?? 0);
+  const movedBytes = usage.queuedBytes === 0 ? -1 : options.acknowledgedBytes(usage.socket) + readBytes;
+  if (movedBytes !== usage.movedBytes || isWaiting) usage.movedMs = nowMs;
   usage.movedBytes = movedBytes;
   return usage.queuedBytes;
 }

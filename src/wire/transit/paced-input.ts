@@ -24,6 +24,8 @@ export interface InputSource<Chunk> {
 }
 
 export class PacedInput<Chunk extends { readonly length: number }> implements WaitingInput {
+  /** How often the input has been served after waiting. */
+  servedCount = 0;
   readonly #pacer: InputPacer;
   readonly #source: InputSource<Chunk>;
   readonly #account: Account;
@@ -87,6 +89,7 @@ export class PacedInput<Chunk extends { readonly length: number }> implements Wa
     if (kind === undefined) return 0;
     this.#pacer.remove(kind, this);
     this.#waitsAs = undefined;
+    this.servedCount++;
     const wasStopped = this.#isStopped;
     this.#isStopped = false;
     if (wasStopped) this.#source.start();

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import { memoryPlanOf, unlimitedPlan } from './base/memory-plan.js';
+import { memoryPlanOf, proxyPlanOf, unlimitedPlan } from './base/memory-plan.js';
 import { options } from './cli/server/options.js';
 import { memberDefaults, requestTimeoutMsOf } from './member/config/options.js';
 import { http1Limits } from './net/http1/server.js';
@@ -85,7 +85,7 @@ const limits: Readonly<Record<string, number>> = {
   'peer message': constant('src/wire/peer/message-stream', 'messageBytesMax'),
   'log lines': constant('src/host/logging/log-sink', 'bufferBytesMax'),
   '`quoratectl` request': constant('src/cli/ctl/session', 'requestBytesMax'),
-  'watch events in': constant('src/proxy/grpc/watch/memory-budget', 'budgetBytesMax'),
+  'watch events in': proxyPlanOf(Number.POSITIVE_INFINITY).eventBytes,
   'message nesting': constant('src/wire/proto/mistyped-fields', 'depthMax'),
   'all comparisons': constant('src/proxy/grpc/services', 'operationsMax'),
   'members of': constant('src/cli/dev/options', 'membersMax'),

@@ -1,13 +1,16 @@
 /**
- * How a member divides its memory, so that under load it rejects requests before the kernel kills it.
+ * How a member or a proxy divides its memory, so that under load it rejects requests before the kernel kills it.
  *
  * Everything that clients can grow gets a share of the memory limit, and is resized when the limit changes. Buffers and
  * caches have a fixed size, which `sizesFor` reduces once, at startup, if memory is short.
+ *
+ * The shares add up to more than the limit, because a flood uses what the data leaves free. `memory-plan.test.ts` lists
+ * which of them may be full together.
  */
 
 const mib = 2 ** 20;
 /** The fixed overhead: Node, the code and the smallest buffers. */
-const baseBytes = 96 * mib;
+export const baseBytes = 96 * mib;
 /** The lowest recommended memory limit. Node itself uses about half of it. */
 export const recommendedBytesMin = 256 * mib;
 /** Buffers reach their full size at this memory limit. They total over 1 GiB, and requests are also copied. */
@@ -80,6 +83,43 @@ export const unlimitedPlan: MemoryPlan = memoryPlanOf();
  */
 export const connectionBytesOf = ({ reservedConnectionBytes, stateBytes }: MemoryPlan, usedBytes = 0): number =>
   reservedConnectionBytes + Math.max(0, 0.75 * stateBytes - usedBytes);
+
+/** The budget for bytes in transit. Each byte of a request is copied several times, so the lanes are a small part. */
+export function transitPlanOf(limitBytes: number) {
+  const unitBytes = Math.min(limitBytes, fullBuffersBytes) / 32;
+  return {
+    // Together these two stay below `writeBytes`, so that large writes wait instead of failing.
+    mediumRequestBytes: unitBytes / 4,
+    largeRequestBytes: (unitBytes * 5) / 8,
+    mediumResponseBytes: unitBytes / 2,
+    largeResponseBytes: unitBytes,
+    eventBytes: unitBytes,
+    slowEventBytes: unitBytes / 2,
+    /** Whatever cannot wait for a lane: open calls, small messages, and the buffers of connections. */
+    poolBytes: Math.min(limitBytes, 2 * fullBuffersBytes) / 8,
+  };
+}
+
+/**
+ * How many times the size of their lane slow clients may hold beside it. A request that is still arriving has none of
+ * the copies that its lane is sized for.
+ */
+export const asideLanes = { requests: 6, responses: 2 };
+
+/** The parts of the limit for the kernel's buffers of client sockets: for each direction, and for both as measured. */
+export const socketShares = { unsent: 1 / 32, received: 1 / 4, total: 1 / 4 };
+
+/** What the gRPC proxy has in place of a member's shares. Its connections and its bytes in transit are like a member's. */
+export const proxyPlanOf = (limitBytes: number) => ({
+  /** The cache of recent events, and the responses that are held for watchers. */
+  eventBytes: Math.min(limitBytes / 8, 128 * mib),
+  reservedWatcherBytes: limitBytes / 16,
+  watcherBytesMax: limitBytes / 4,
+  /** Watchers get more than is reserved for them only while they and the connections stay below this. */
+  clientBytesMax: limitBytes / 2,
+  /** Limits a response that is rewritten for a namespace. */
+  responseBytes: Math.floor(limitBytes / 8),
+});
 
 /** The options that fit buffers and caches into `limitBytes`. */
 export function sizesFor(limitBytes: number, maxRequestBytes: number) {

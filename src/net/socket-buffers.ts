@@ -8,13 +8,13 @@
  * 3. That alone is no bound, because the kernel takes up to 64 KiB more in each direction. So the queues are
  *    measured. Above a quarter of the limit, the connections that have moved no byte for longest are reset.
  */
+import { socketShares } from '../base/memory-plan.js';
 import { initialQueueBytes, ReceiveQueue } from './receive-queue.js';
 import { type SocketOptions, socketOptions } from './socket-options.js';
 import { alignedDelayMs } from './wake-ups.js';
 
-const unsentShare = 1 / 32;
+const { unsent: unsentShare, received: receivedShare, total: totalShare } = socketShares;
 const unsentBytesMin = 4096;
-const receivedShare = 1 / 4;
 /** The part of `receivedShare` that is for the recently used sockets. */
 const recentFraction = 1 / 4;
 const receivedBytesMin = 8192;
@@ -22,11 +22,11 @@ const receivedBytesMin = 8192;
 const kernelBytesMax = 4 << 20;
 /** While the queues exceed `share` of the limit, a connection may stall for `stallMs`. Slow readers pause too. */
 const thresholds = [
-  { share: 3 / 8, stallMs: 100 },
-  { share: 1 / 4, stallMs: 3000 },
+  { share: 1.5 * totalShare, stallMs: 100 },
+  { share: totalShare, stallMs: 3000 },
 ] as const;
 /** All sockets are measured only if a sample suggests that their queues exceed this share of the limit. */
-const watchedShare = 1 / 8;
+const watchedShare = totalShare / 2;
 /** Resetting a connection that holds so little frees nothing, and it may only wait for one lost packet of a renewal. */
 const sparedBytesMax = 8192;
 const sampleSize = 32;

@@ -1,6 +1,8 @@
 /** Rewrites a method's messages as they pass through the proxy. */
+
 import { type DescMethod, toBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
+import { proxyPlanOf } from '../../base/memory-plan.js';
 import type { ApiError } from '../../wire/errors.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { unaryDecodeError } from '../../wire/proto/failure.js';
@@ -27,7 +29,7 @@ export class NamespaceMapping implements MessageRewriter {
   }
 
   get responseBytesMax(): number {
-    return Math.floor(this.#memoryLimitBytes() / 8);
+    return proxyPlanOf(this.#memoryLimitBytes()).responseBytes;
   }
 
   request(bytes: Bytes): Bytes | ApiError {

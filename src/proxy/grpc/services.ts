@@ -1,6 +1,7 @@
 /** The proxy's gRPC methods. Those without special handling are forwarded in canonical form. */
 
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { proxyPlanOf } from '../../base/memory-plan.js';
 import { RangeRequest } from '../../gen/api.js';
 import type { Method, Services } from '../../wire/grpc/service.js';
 import { RangeRequest as QuickRangeRequest } from '../../wire/messages/kv-requests.js';
@@ -21,7 +22,6 @@ import type { Registration } from './registration.js';
 import { SideChannel } from './side-channel.js';
 import { Span } from './span.js';
 import type { Upstream } from './upstream.js';
-import { budgetOf } from './watch/memory-budget.js';
 import { WatchProxy } from './watch/watch-method.js';
 import { WatcherMemory } from './watch/watcher-memory.js';
 
@@ -67,7 +67,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const deps = {
     nowMs: () => performance.now(),
     defer: (callback: () => void) => void setImmediate(callback),
-    budgetBytes: () => windowBytesMax ?? budgetOf(memoryLimitBytes()),
+    budgetBytes: () => windowBytesMax ?? proxyPlanOf(memoryLimitBytes()).eventBytes,
     invalidateCachedReads: invalidateKeys,
   };
   const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace, watchers);

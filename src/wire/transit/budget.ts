@@ -10,10 +10,11 @@
  * Each kind has its own lane, so that a request never waits for a reader, nor a small message for a large one. Once half
  * of the pool is used, the budget is *tight*: connections stop buffering ahead, and invite less input.
  */
+import { asideLanes, recommendedBytesMin, transitPlanOf } from '../../base/memory-plan.js';
 import { defaultSendLimits, type SendLimits } from '../http2/limits.js';
 import { Lane, type Patience } from './lane.js';
 
-const [kib, mib] = [2 ** 10, 2 ** 20];
+const kib = 2 ** 10;
 
 /** Only the simulator modifies this table. It lowers the values, so that small messages meet the budget. */
 export const transitSizes = {
@@ -24,9 +25,8 @@ export const transitSizes = {
   /** How much of a response is produced at a time: normally, and beyond what can be sent at once in a tight budget. */
   partBytes: 64 * kib,
   tightPartBytes: kib,
-  /** The budget is divided as if the memory limit were within these bounds. */
-  limitBytesMin: 256 * mib,
-  limitBytesMax: 4096 * mib,
+  /** The budget is divided as if the memory limit were at least this. */
+  limitBytesMin: recommendedBytesMin,
 };
 
 /** The memory of an open call without its messages. */
@@ -45,10 +45,9 @@ const tickMsMax = 250;
 
 const never = { ms: Infinity, lanes: 0 };
 const patience = {
-  // A request that is still arriving has none of the copies that its lane is sized for.
-  requests: { stalledMs: 2000, slowMs: 10_000, aside: { ms: 500, lanes: 6 } },
+  requests: { stalledMs: 2000, slowMs: 10_000, aside: { ms: 500, lanes: asideLanes.requests } },
   // A reader shows its progress only once for each window, or each buffer of the kernel.
-  responses: { stalledMs: 5000, slowMs: Infinity, aside: { ms: 1000, lanes: 2 } },
+  responses: { stalledMs: 5000, slowMs: Infinity, aside: { ms: 1000, lanes: asideLanes.responses } },
   // Giving way costs a watcher nothing but another read of the store.
   events: { stalledMs: 300, slowMs: 300, aside: never, isCache: true },
   slowEvents: { stalledMs: 300, slowMs: 2000, aside: never, isCache: true },
@@ -122,20 +121,18 @@ export class TransitBudget {
     for (const lane of this.#lanes) lane.tick(elapsedMs);
   }
 
-  /** Each byte of a request is copied several times on its way to the disks, so the lanes are a small part of the limit. */
   #resize(): void {
     const limitBytes = Math.max(this.#memoryLimitBytes(), transitSizes.limitBytesMin);
     if (limitBytes === this.#limitBytes) return;
     this.#limitBytes = limitBytes;
-    const unitBytes = Math.min(limitBytes, transitSizes.limitBytesMax) / 32;
-    // Together these two stay below the limit on writes in flight, so that large writes wait instead of failing.
-    this.#requests[0].bytesMax = unitBytes / 4;
-    this.#requests[1].bytesMax = (unitBytes * 5) / 8;
-    this.#responses[0].bytesMax = unitBytes / 2;
-    this.#responses[1].bytesMax = unitBytes;
-    this.events.bytesMax = unitBytes;
-    this.slowEvents.bytesMax = unitBytes / 2;
-    this.poolBytesMax = Math.min(limitBytes, 2 * transitSizes.limitBytesMax) / 8;
+    const plan = transitPlanOf(limitBytes);
+    this.#requests[0].bytesMax = plan.mediumRequestBytes;
+    this.#requests[1].bytesMax = plan.largeRequestBytes;
+    this.#responses[0].bytesMax = plan.mediumResponseBytes;
+    this.#responses[1].bytesMax = plan.largeResponseBytes;
+    this.events.bytesMax = plan.eventBytes;
+    this.slowEvents.bytesMax = plan.slowEventBytes;
+    this.poolBytesMax = plan.poolBytes;
     this.#update();
   }
 

@@ -4,11 +4,12 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { utf8 } from '../../../base/bytes.js';
+import { proxyPlanOf } from '../../../base/memory-plan.js';
 import { EventEventType, WatchResponse } from '../../../gen/api.js';
 import { encode } from '../../../wire/proto/table-codec.js';
 import { Namespace } from '../namespace.js';
 import { decodeUpstream, type EventBatch } from './event-batch.js';
-import { budgetOf, MemoryBudget } from './memory-budget.js';
+import { MemoryBudget } from './memory-budget.js';
 
 setFlagsFromString('--expose-gc --no-concurrent-array-buffer-sweeping');
 const collect: () => void = runInNewContext('gc');
@@ -45,7 +46,7 @@ for (const [responses, eventsEach, valueBytes] of [
 
 test('the budget is an eighth of the memory limit, up to 128 MiB', () => {
   deepEqual(
-    [256, 512, 65_536].map((limitMib) => budgetOf(limitMib * 2 ** 20) / 2 ** 20),
+    [256, 512, 65_536].map((limitMib) => proxyPlanOf(limitMib * 2 ** 20).eventBytes / 2 ** 20),
     [32, 64, 128],
   );
 });

@@ -8,10 +8,6 @@ import type { EventBatch } from './event-batch.js';
 
 /** Memory overhead of a batch: its objects, its header and its index entries. A test measures it. */
 const batchOverheadBytes = 640;
-const budgetBytesMax = 128 << 20;
-
-/** The watch budget. The rest is for Node, the connections, garbage, and a response that exceeds the budget. */
-export const budgetOf = (memoryLimitBytes: number): number => Math.min(memoryLimitBytes / 8, budgetBytesMax);
 
 /** Counts the entire buffer, because a slice of a response keeps all of it in memory. */
 const sizeOf = ({ byteLength }: ArrayBufferLike): number => byteLength + batchOverheadBytes;

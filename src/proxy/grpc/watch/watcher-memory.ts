@@ -2,6 +2,7 @@
  * Admits the proxy's watch streams and watchers. They always have 1/16 of the memory limit, and may borrow up to a
  * quarter from connections, because the proxy could not hold the most of both at once.
  */
+import { proxyPlanOf } from '../../../base/memory-plan.js';
 
 export class WatcherMemory {
   /** `admit` adds to this, and `WatchProxy` recounts it periodically. Until then, it includes watchers that ended. */
@@ -15,13 +16,13 @@ export class WatcherMemory {
   }
 
   get borrowedBytes(): number {
-    return Math.max(0, this.usedBytes - this.#limitBytes() / 16);
+    return Math.max(0, this.usedBytes - proxyPlanOf(this.#limitBytes()).reservedWatcherBytes);
   }
 
   admit(bytes: number): boolean {
-    const limitBytes = this.#limitBytes();
-    const leftBytes = limitBytes / 2 - this.#connectionBytes();
-    if (this.usedBytes + bytes > Math.max(limitBytes / 16, Math.min(limitBytes / 4, leftBytes))) return false;
+    const { reservedWatcherBytes, watcherBytesMax, clientBytesMax } = proxyPlanOf(this.#limitBytes());
+    const leftBytes = clientBytesMax - this.#connectionBytes();
+    if (this.usedBytes + bytes > Math.max(reservedWatcherBytes, Math.min(watcherBytesMax, leftBytes))) return false;
     this.usedBytes += bytes;
     return true;
   }

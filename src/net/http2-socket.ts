@@ -9,6 +9,7 @@ import type { Socket } from 'node:net';
 import { type Bytes, plainBytes } from '../base/bytes.js';
 import { type Connection, pingTimeoutReason } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
+import type { PacedInput } from '../wire/transit/paced-input.js';
 import { type OnChunk, readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-info.js';
 import type { Flushable, Turn } from './turn.js';
@@ -61,7 +62,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
   #queuedBytes = 0;
   #ended = false;
   readonly #isSecure: boolean;
-  #input: { readonly isWaiting: boolean } | undefined;
+  #input: PacedInput<Buffer> | undefined;
 
   constructor(
     readonly socket: Socket,
@@ -73,7 +74,7 @@ export class Http2Socket<S extends Stream> implements Flushable {
   }
 
   /** Starts passing the socket's bytes to the machine. With `pace`, they may have to wait for their turn. */
-  attach(machine: Http2Machine<S>, pace?: (onChunk: OnChunk) => { readonly isWaiting: boolean } | undefined): void {
+  attach(machine: Http2Machine<S>, pace?: (onChunk: OnChunk) => PacedInput<Buffer> | undefined): void {
     this.#machine = machine;
     const { socket } = this;
     socket.setNoDelay(true);
@@ -172,7 +173,16 @@ export class Http2Socket<S extends Stream> implements Flushable {
   #onDrain(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
     sender.output.written();
-    if (!sender.blocked) return machine.flushed?.(0);
+    if (!sender.blocked || this.#input !== undefined) machine.flushed?.(0);
+    if (!sender.blocked) return;
+    if (this.#input === undefined) this.#unblock(machine);
+    else this.#input.drained(() => this.#unblock(machine));
+  }
+
+  #unblock(machine: Http2Machine<S>): void {
+    const { sender } = machine.http2;
+    // Control frames may have been written since. Their completion unblocks the connection.
+    if (this.socket.destroyed || this.socket.writableLength > 0) return;
     sender.blocked = false;
     this.socket.resume();
     sender.pump();

@@ -3,6 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { duplexPair } from 'node:stream';
@@ -10,7 +11,9 @@ import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { buffered } from '../http/exchange.js';
 import { setUp } from '../server/fixtures/echo-service.js';
-import { TransitBudget } from '../wire/transit/budget.js';
+import { createGrpcServer } from '../wire/grpc/server.js';
+import type { Call, Method } from '../wire/grpc/service.js';
+import { Account, TransitBudget } from '../wire/transit/budget.js';
 import { listenerWith, ofServer, open, trusting } from './fixtures/tls-files.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Turn } from './turn.js';
@@ -18,8 +21,13 @@ import { Turn } from './turn.js';
 const hashOf = (bytes: Uint8Array) => createHash('sha1').update(bytes).digest('hex');
 
 /** Each look at the clock takes half a millisecond, so that a turn has time for a few chunks on any machine. */
-async function start(t: TestContext, scheme: 'http' | 'https', count: number) {
+function slowClock(t: TestContext): void {
   let nowMs = performance.now();
+  performance.now = () => (nowMs += 0.5);
+  t.after(() => Reflect.deleteProperty(performance, 'now'));
+}
+
+async function start(t: TestContext, scheme: 'http' | 'https', count: number) {
   const turn = new Turn();
   const listener = listenerWith({ turn, handshakeTimeoutMs: 1e6 });
   const served = { total: 0 };
@@ -33,8 +41,7 @@ async function start(t: TestContext, scheme: 'http' | 'https', count: number) {
   const sockets = Array.from({ length: count }, () => connect({ port, host: '127.0.0.1', allowHalfOpen: true }));
   while (listener.connections < count) await new Promise(setImmediate);
   for (let turns = 0; turns < count; turns++) await new Promise(setImmediate);
-  performance.now = () => (nowMs += 0.5);
-  t.after(() => Reflect.deleteProperty(performance, 'now'));
+  slowClock(t);
   return { sockets, served, listener };
 }
 
@@ -74,6 +81,32 @@ for (const scheme of ['http', 'https'] as const)
     equal(served.total, 100);
     ok(mostAtOnce <= 40, `${mostAtOnce} requests in one turn`);
   });
+
+test('a fast reader over TLS does not keep the thread until it has a large response', async (t) => {
+  const listener = listenerWith();
+  const partBytes = 16_384;
+  let sentBytes = 0;
+  const drained = (call: Call) => {
+    for (; call.writable && sentBytes < 8 << 20; sentBytes += partBytes) call.send(new Uint8Array(partBytes));
+    if (sentBytes === 8 << 20) call.end();
+  };
+  const methods = new Map<string, Method>([['/a/b', { kind: 'serverStream', message: drained, drained }]]);
+  // Like a member with many connections, it writes little at a time.
+  const transit = new TransitBudget(() => 256 << 20);
+  for (let count = 0; count < 500; count++) new Account(transit);
+  listener.serve({ grpc: createGrpcServer(methods, { transit }) });
+  const session = connectHttp2(await open(listener, 'https', ofServer), {
+    ...trusting,
+    settings: { initialWindowSize: 1 << 30 },
+  });
+  t.after(() => session.destroy());
+  await once(session, 'connect');
+  session.setLocalWindowSize(1 << 30);
+  slowClock(t);
+  const stream = session.request({ ':method': 'POST', ':path': '/a/b', 'content-type': 'application/grpc' });
+  const mostAtOnce = await largestStep(() => sentBytes, once(stream.end(new Uint8Array(5)).resume(), 'end'));
+  ok(sentBytes === 8 << 20 && mostAtOnce < 512 << 10, `${mostAtOnce} bytes in one turn`);
+});
 
 test('handshakes whose last messages arrive together end a few at a time', async (t) => {
   const { sockets, listener } = await start(t, 'https', 60);

@@ -2,8 +2,8 @@
  * Bounds the input that one turn handles, over all client connections. Its contract:
  *
  * 1. Input is handled as it arrives, for one slice of time in each turn. Later input waits.
- * 2. It waits in one of four queues: for connections that renew leases, for small input, for large input, and for the
- *    handshakes of new connections. Nothing passes what waits in its own queue.
+ * 2. It waits in one of five queues: for connections that renew leases, for small input, for large input, for the
+ *    handshakes of new connections, and for sockets that can take more output. Nothing passes its own queue.
  * 3. After the sockets have been polled, each queue is served for one slice, in that order. One entry always is.
  * 4. While other work makes the turns long, these slices grow with it, up to a limit, so that input keeps its share.
  *
@@ -15,7 +15,7 @@ export const sliceMsMax = 25;
 /** What it counts as to let a socket be read again. The next turn pays for that read. */
 export const resumeMs = 0.1;
 
-export type InputKind = 'renewing' | 'small' | 'large' | 'handshake';
+export type InputKind = 'renewing' | 'small' | 'large' | 'handshake' | 'output';
 
 export interface WaitingInput {
   /** Handles what has waited. Returns the least time that it must count as, if some of its work is done later. */
@@ -37,6 +37,7 @@ export class InputPacer {
     small: new Set(),
     large: new Set(),
     handshake: new Set(),
+    output: new Set(),
   };
   /** When this turn's first input arrived, or -1. */
   #startedMs = -1;

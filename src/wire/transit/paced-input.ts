@@ -31,6 +31,7 @@ export class PacedInput<Chunk extends { readonly length: number }> implements Wa
   readonly #account: Account;
   #waitsAs: InputKind | undefined = undefined;
   #isStopped = false;
+  #isOutputWaiting = false;
   #held: Chunk[] = [];
   #heldBytes = 0;
 
@@ -40,9 +41,26 @@ export class PacedInput<Chunk extends { readonly length: number }> implements Wa
     this.#account = account;
   }
 
-  /** While this is true, the client may have sent what the server is waiting for. */
+  /** While this is true, the connection waits for the server, and not for its client. */
   get isWaiting(): boolean {
-    return this.#waitsAs !== undefined;
+    return this.#waitsAs !== undefined || this.#isOutputWaiting;
+  }
+
+  /**
+   * Calls `write` in the connection's turn, after its socket has drained. TLS reports that without a poll in between, so
+   * fast readers would otherwise keep the thread until they have everything.
+   */
+  drained(write: () => void): void {
+    if (this.#isOutputWaiting) return;
+    const kind = this.#account.renewsLeases ? 'renewing' : 'output';
+    if (this.#pacer.admits(kind)) return write();
+    this.#isOutputWaiting = true;
+    const serve = (): undefined => {
+      this.#isOutputWaiting = false;
+      this.servedCount++;
+      write();
+    };
+    this.#pacer.enqueue(kind, { serve });
   }
 
   received(chunk: Chunk): void {

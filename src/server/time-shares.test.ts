@@ -84,6 +84,19 @@ test('a class that was idle runs at once beside lagging work, also after long tu
   equal(apply.slices, 1);
 });
 
+test('a class that was idle runs at once beside work that the deadline keeps behind', () => {
+  for (const inlineMs of [7, 10, 20]) {
+    const { add, turn } = stage();
+    const apply = add('apply', 0.05);
+    add('watch', 2, 8);
+    apply.left = 0;
+    for (let turns = 0; turns < 100; turns++) turn(inlineMs);
+    apply.left = 1;
+    turn(inlineMs);
+    equal(apply.slices, 1);
+  }
+});
+
 test('a class saves up nothing while it is idle', () => {
   const { add, turn } = stage();
   const work = add('background', 1);

@@ -101,9 +101,13 @@ export class TimeShares {
     const beforeMs = this.#inlineMs;
     this.#inlineMs += Math.min(Math.max(minMs, thread.enteredMs - this.#chargedUntilMs), lagMsMax);
     this.#chargedUntilMs = thread.enteredMs;
+    const lowestMs = this.#inlineMs - lagMsMax;
+    // A class that was idle gets credit for the turn in which its work arrived. It must not start behind a busy class
+    // either: with the weight 8, one that is 50 ms behind would keep it waiting for 400 ms.
+    let idleMs = beforeMs;
+    for (const { hasWork, usedMs } of this.#shares) if (hasWork) idleMs = Math.min(idleMs, Math.max(usedMs, lowestMs));
     for (const share of this.#shares) {
-      // A class that was idle gets credit only for the turn in which its work arrived.
-      const floorMs = share.hasWork ? this.#inlineMs - lagMsMax : beforeMs;
+      const floorMs = share.hasWork ? lowestMs : idleMs;
       share.usedMs = Math.min(Math.max(share.usedMs, floorMs), this.#inlineMs + lagMsMax);
     }
   }

@@ -31,7 +31,13 @@ export function workQueues(
       step: catchUp,
       weight: () => (rounds.isReplaying ? 1 : laggingWeight),
     },
-    { name: 'queued', hasWork: () => shares.hasWork, step: () => shares.step() },
+    {
+      name: 'queued',
+      hasWork: () => shares.hasWork,
+      step: () => shares.step(),
+      // Lagging watchers must outweigh applying, which then queues too, but not the start of a light request.
+      weight: () => (hub.isLiveBehind ? laggingWeight : 1),
+    },
     { name: 'long', hasWork: () => longTasks.isClientTaskDue, step: () => longTasks.stepClientTask() },
     backgroundQueue(longTasks, store),
   ];

@@ -1,6 +1,7 @@
 // @ts-check
-/** Runs one mixed load on a new cluster, with the activities and the probes in a process each. */
+/** Runs one mixed load on a new cluster and then again, with the activities and the probes in a process each. */
 import { readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { Certificates } from '../../harness/certificates.js';
 import { createCluster } from '../../harness/cluster.js';
 import { ControlGroup } from '../../harness/control-group.js';
@@ -27,6 +28,7 @@ import { waitFor } from '../../harness/wait.js';
  * @property {number} unended What was still awaited at the end.
  *
  * @typedef {object} Outcome
+ * @property {(typeof passes)[number]} pass
  * @property {string} [failure] Why the load could not be measured.
  * @property {number} elections
  * @property {boolean} isLeaseLost
@@ -40,38 +42,56 @@ import { waitFor } from '../../harness/wait.js';
  * @typedef {{ meters: Record<string, Figures>, violations: string[], cores: number, elections: number, isLeaseLost: boolean, crowds?: Tally[] }} Report
  */
 
-/** With four seconds of measurement and three for late responses, no load runs for more than 20 seconds. */
+/** With four seconds of measurement and three for late responses, no pass runs for more than 20 seconds. */
 const prepareTimeoutMs = 13_000;
 const metricsTimeoutMs = 1000;
 
-/** @type {(load: Load, program: string) => Promise<Outcome>} */
-export const measure = (load, program) =>
+/** The probes grant their lease again, so that of the first pass must have expired. */
+const leaseEndMs = 2700;
+
+/** A new member's p99 is that of its first 200 ms, in which V8 has compiled nothing yet. So each load runs twice. */
+export const passes = /** @type {const} */ (['new', 'warm']);
+
+/** @type {(load: Load, program: string, count?: number) => Promise<Outcome[]>} A kill or a failure ends the passes. */
+export const measure = (load, program, count = passes.length) =>
   withScope(async (scope) => {
     const { cluster, certificates } = await boot(scope, load, program);
-    const leader = await cluster.leader();
-    const followers = load.isLeaderOnly ? [] : cluster.members.filter((member) => member !== leader);
-    const endpoints = [leader, ...followers].map(({ endpoint }) => endpoint);
-    const plan = JSON.stringify({ ...load, endpoints, certificates: certificates?.dir });
-    const changesBefore = await leaderChanges(cluster);
-    const { activities, probes, failure } = await generate(scope, plan).catch((/** @type {Error} */ error) => ({
-      activities: undefined,
-      probes: undefined,
-      failure: error.message,
-    }));
-    const changes = (await leaderChanges(cluster)).map((count, i) => count - (changesBefore[i] ?? 0));
-    const ended = cluster.members.filter(({ process }) => !process?.isRunning);
-    return {
-      ...(failure !== undefined && { failure }),
-      elections: Math.max(probes?.elections ?? 0, ...changes),
-      isLeaseLost: probes?.isLeaseLost ?? false,
-      kills: await Promise.all(ended.map(async ({ name, process }) => `${name}: ${await process?.exited}`)),
-      violations: [...(activities?.violations ?? []), ...(probes?.violations ?? [])],
-      probes: probes?.meters ?? {},
-      activities: activities?.meters ?? {},
-      peakMiB: Math.max(...cluster.members.map(peakMiBOf)),
-      generatorCores: activities?.cores ?? 0,
-    };
+    /** @type {Outcome[]} */
+    const outcomes = [];
+    for (const pass of passes.slice(0, count)) {
+      if (outcomes.some(({ failure, kills }) => failure !== undefined || kills.length > 0)) break;
+      if (outcomes.length > 0) await sleep(leaseEndMs);
+      outcomes.push({ pass, ...(await measurePass(scope, cluster, { ...load, certificates: certificates?.dir })) });
+    }
+    return outcomes;
   });
+
+/** @type {(scope: Scope, cluster: Cluster, load: Load & { certificates: string | undefined }) => Promise<Omit<Outcome, 'pass'>>} */
+async function measurePass(scope, cluster, load) {
+  const leader = await cluster.leader();
+  const followers = load.isLeaderOnly ? [] : cluster.members.filter((member) => member !== leader);
+  const endpoints = [leader, ...followers].map(({ endpoint }) => endpoint);
+  const plan = JSON.stringify({ ...load, endpoints });
+  const changesBefore = await leaderChanges(cluster);
+  const { activities, probes, failure } = await generate(scope, plan).catch((/** @type {Error} */ error) => ({
+    activities: undefined,
+    probes: undefined,
+    failure: error.message,
+  }));
+  const changes = (await leaderChanges(cluster)).map((count, i) => count - (changesBefore[i] ?? 0));
+  const ended = cluster.members.filter(({ process }) => !process?.isRunning);
+  return {
+    ...(failure !== undefined && { failure }),
+    elections: Math.max(probes?.elections ?? 0, ...changes),
+    isLeaseLost: probes?.isLeaseLost ?? false,
+    kills: await Promise.all(ended.map(async ({ name, process }) => `${name}: ${await process?.exited}`)),
+    violations: [...(activities?.violations ?? []), ...(probes?.violations ?? [])],
+    probes: probes?.meters ?? {},
+    activities: activities?.meters ?? {},
+    peakMiB: Math.max(...cluster.members.map(peakMiBOf)),
+    generatorCores: activities?.cores ?? 0,
+  };
+}
 
 /** @type {(scope: Scope, load: Load, program: string) => Promise<{ cluster: Cluster, certificates: Certificates | undefined }>} */
 async function boot(scope, { members, isTls, identities, memoryMiB }, program) {

@@ -2,7 +2,7 @@
 /**
  * `node tests/e2e/turns/mixed-loads.js [--seeds 1-40,57] [--servers quorate,etcd,DIR] [--results FILE] [--rows 15]`
  *
- * Draws a load for each seed, runs it on each server in turn, and compares the servers with etcd. A server is `quorate`
+ * Draws a load for each seed, runs it twice on each server in turn, and compares the servers with etcd. A server is `quorate`
  * for this checkout, `etcd`, or the absolute path of another built checkout. It needs Linux, Go and root.
  *
  * Each result is appended to the file at once. The summary covers the whole file, in which the last run of a seed counts.
@@ -17,7 +17,7 @@ import { commandOf, root } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
 import { describe, drawLoad } from './draw.js';
 import { measure } from './measure.js';
-import { compare, detail, summarize } from './summary.js';
+import { byPass, compare, detail, summarize } from './summary.js';
 
 /** @import { Result } from './summary.js' */
 
@@ -38,7 +38,7 @@ else {
   else await run(seeds, options.servers.split(','));
   const results = readResults();
   console.log(summarize(results, Number(options.rows)));
-  process.exitCode = compare(results, 'quorate').broken.length > 0 ? 1 : 0;
+  process.exitCode = byPass(results).some(([, own]) => compare(own, 'quorate').broken.length > 0) ? 1 : 0;
 }
 
 /** @type {(text: string) => number[]} */
@@ -61,14 +61,11 @@ async function run(seeds, servers) {
     const results = [];
     for (const server of servers) {
       const beganMs = performance.now();
-      const result = {
-        load,
-        server,
-        ...(await measure(load, server)),
-        wallSeconds: (performance.now() - beganMs) / 1000,
-      };
-      appendFileSync(options.results, `${JSON.stringify(result)}\n`);
-      results.push(result);
+      const outcomes = await measure(load, server);
+      const wallSeconds = (performance.now() - beganMs) / 1000;
+      results.push(...outcomes.map((outcome) => ({ load, server, ...outcome, wallSeconds })));
+      for (const result of results.slice(-outcomes.length))
+        appendFileSync(options.results, `${JSON.stringify(result)}\n`);
     }
     console.log(`${detail(results)}\n`);
   }

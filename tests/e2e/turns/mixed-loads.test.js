@@ -53,6 +53,7 @@ function resultOf(server, { p99Ms = 10, done = 100, errors = 0, ...outcome } = {
   return {
     load: loads[1],
     server,
+    pass: 'new',
     elections: 0,
     isLeaseLost: false,
     kills: [],
@@ -86,6 +87,20 @@ test('a starved activity misses the aim, until a repeated run replaces it', () =
   match(summarize([...results, resultOf('quorate')], 5), /met +aim: no probe or activity/);
 });
 
+test('puts are compared apart for new and warm clusters, and for one and three members', () => {
+  const putOf = (server, pass, members, seed, p99Ms) =>
+    resultOf(server, { pass, load: { ...loads[1], seed, members }, probes: { put: { done: 400, p99Ms, errors: 0 } } });
+  const results = ['new', 'warm'].flatMap((pass) => [
+    ...[10, 30, 500].flatMap((ms, seed) => [putOf('quorate', pass, 1, seed, ms), putOf('etcd', pass, 1, seed, 20)]),
+    ...[putOf('quorate', pass, 3, 3, 5), putOf('etcd', pass, 3, 3, 20), putOf('quorate', pass, 3, 4, 900)],
+  ]);
+  const rows = summarize(results, 0).split('\n').slice(-4);
+  deepEqual(
+    rows.map((row) => row.replaceAll(/ +/g, ' ')),
+    ['new 1 3 30 20 met', 'new 3 1 5 20 met', 'warm 1 3 30 20 MISSED', 'warm 3 1 5 20 met'],
+  );
+});
+
 const small = { callers: 2, connections: 2, rate: 2, valueBytes: 20_000, keys: 16, width: 2, events: 32, leases: 4 };
 const groups = [
   ['writers', 'transactions', 'deletions', 'expiry', 'replays', 'watchers'],
@@ -97,7 +112,11 @@ for (const program of ['quorate', 'etcd'])
     test(`${program} makes progress with ${kinds.join(', ')}`, async () => {
       const activities = kinds.map((kind) => ({ kind, ...small, watchers: 5, prevKv: true }));
       const cluster = { members: i === 0 ? 3 : 1, isTls: i === 0, identities: 16, isLeaderOnly: false };
-      const outcome = await measure({ seed: 0, seconds: 4, ...cluster, activities }, program);
+      // One second pass is enough to show that the generators can run again.
+      const count = program === 'quorate' && i === 1 ? 2 : 1;
+      const outcomes = await measure({ seed: 0, seconds: 4, ...cluster, activities }, program, count);
+      equal(outcomes.length, count);
+      const outcome = outcomes.at(-1);
       deepEqual([outcome.failure, outcome.violations, outcome.kills], [undefined, [], []]);
       const meters = { ...outcome.probes, ...outcome.activities };
       for (const name of ['get', 'put', 'renewal', 'event', 'progress', ...kinds]) {

@@ -4,7 +4,7 @@
  *
  * The rule: a server delivers events correctly, and holds no election, loses no lease and is not killed where etcd does
  * not. The aims: in nine of ten loads, each probe's p99 is at most etcd's or under 50 ms, and nothing is ever over three
- * times worse than on etcd.
+ * times worse than on etcd. The median load's put has at most etcd's p99 on a warm cluster, and twice that on a new one.
  */
 
 /** @import { Load } from './draw.js' */
@@ -20,6 +20,7 @@ export const reference = 'etcd';
 const fastMs = 50;
 const ratioMax = 3;
 const fastShareMin = 0.9;
+const putRatioMax = { new: 2, warm: 1 };
 
 /** @type {(result: Outcome) => Record<string, string>} What went wrong, by its kind. */
 function incidentsOf({ elections, isLeaseLost, kills, failure }) {
@@ -85,6 +86,48 @@ export const serversOf = (results) => [...new Set(results.map(({ server }) => se
 
 /** @type {(results: readonly Result[], rowsShown: number) => string} */
 export function summarize(results, rowsShown) {
+  const parts = byPass(results).map(([pass, own]) => `==== ${pass} clusters\n\n${summarizePass(own, rowsShown)}`);
+  return [...parts, summarizePuts(results)].join('\n\n');
+}
+
+/** @type {(results: readonly Result[]) => [Result['pass'], Result[]][]} */
+export const byPass = (results) => [...Map.groupBy(results, ({ pass }) => pass)];
+
+/** @type {(values: number[]) => number | undefined} */
+function medianOf(values) {
+  const sorted = values.toSorted((a, b) => a - b);
+  const [lower, upper] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
+  return lower === undefined || upper === undefined ? undefined : (lower + upper) / 2;
+}
+
+/** @type {(results: readonly Result[]) => string} Counts only the loads that every server has survived. */
+function summarizePuts(results) {
+  const servers = serversOf(results);
+  const rows = byPass(results).flatMap(([pass, own]) =>
+    [1, 3].flatMap((members) => {
+      const measured = servers.map((server) =>
+        [...latestOf(own, server).values()].filter(
+          ({ load, kills, probes }) => load.members === members && kills.length === 0 && 'put' in probes,
+        ),
+      );
+      const common = measured.map((each) =>
+        each.filter(({ load }) => measured.every((other) => other.some((result) => result.load.seed === load.seed))),
+      );
+      const medians = common.map((each) => medianOf(each.map(({ probes }) => probes.put?.p99Ms ?? 0)));
+      const count = common[0]?.length ?? 0;
+      if (count === 0) return [];
+      const theirs = medians[servers.indexOf(reference)];
+      const ours = medians[servers.indexOf('quorate')];
+      const aim =
+        ours === undefined || theirs === undefined ? '-' : ours <= putRatioMax[pass] * theirs ? 'met' : 'MISSED';
+      return [[pass, `${members}`, `${count}`, ...medians.map(short), aim]];
+    }),
+  );
+  return `==== the put's p99 in the median load, in ms\n\n${table([['cluster', 'members', 'loads', ...servers, 'aim'], ...rows], 1)}`;
+}
+
+/** @type {(results: readonly Result[], rowsShown: number) => string} */
+function summarizePass(results, rowsShown) {
   const judged = serversOf(results).filter((server) => server !== reference);
   const ownViolations = [...latestOf(results, reference)].flatMap(([seed, { violations }]) =>
     violations.map((text) => `${reference}, seed ${seed}: ${text}`),
@@ -139,10 +182,10 @@ export function detail(results) {
     const failing = Object.entries(metersOf(result)).filter(([, { errors }]) => errors > 0);
     const errors = failing.map(([name, figures]) => `${name}: ${figures.errors} errors, such as: ${figures.error}`);
     const all = [...Object.values(incidentsOf(result)), ...result.violations, ...errors];
-    return all.map((text) => `  ! ${result.server}: ${text}`);
+    return all.map((text) => `  ! ${result.server}, ${result.pass}: ${text}`);
   });
   const rows = [
-    ['  done, p99 / max ms', ...results.map(({ server }) => server)],
+    ['  done, p99 / max ms', ...results.map(({ server, pass }) => `${server}, ${pass}`)],
     ...names.map((name) => [`  ${name}`, ...results.map((result) => cell(name, result))]),
     ['  peak MiB', ...results.map(({ peakMiB }) => short(peakMiB))],
     ["  generator's cores", ...results.map(({ generatorCores }) => generatorCores.toFixed(2))],

@@ -9,12 +9,14 @@
  * themselves, because following the main channel would cost a new connection just when members are slow.
  * Grants and revocations go with them, so that the connection is open before a lease's first renewal is due.
  */
+
 import type { Init, Method } from '../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
+import { Lane } from '../../wire/transit/lane.js';
 
 /** Large responses take turns and the windows shrink, so the memory for receiving does not grow with the streams. */
-const limits = { streamWindowBytes: 65_535, loanBytesMax: 8 << 20, windowsBytesMax: 4 << 20 };
+const limits = { streamWindowBytes: 65_535, newLoanLane: () => new Lane(8 << 20), windowsBytesMax: 4 << 20 };
 
 export class SideChannel implements Caller {
   readonly #main: Channel;

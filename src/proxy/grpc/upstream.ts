@@ -1,7 +1,9 @@
 /** The channel to the cluster, and its message size limits. */
+
 import type { CallOptions } from '../../client/caller.js';
 import type { Channel } from '../../client/channel/channel.js';
 import type { Call } from '../../wire/grpc/service.js';
+import { Lane } from '../../wire/transit/lane.js';
 import { requiresLeader, tokenOf } from './identity.js';
 
 export interface Upstream {
@@ -25,6 +27,10 @@ export const callOptionsOf = (call: Call): CallOptions => ({
  * each token. Events that exceed the window arrive one at a time. The windows shrink as calls pile up, because each
  * call's client may stop reading.
  */
-export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20, windowsBytesMax: 16 << 20 };
+export const upstreamLimits = {
+  streamWindowBytes: 256 << 10,
+  newLoanLane: () => new Lane(8 << 20),
+  windowsBytesMax: 16 << 20,
+};
 /** Raises the stream window to 1 MiB for a large forwarded response, which streams in parts without a loan. */
 export const extraWindowBytes = 768 << 10;

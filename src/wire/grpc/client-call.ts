@@ -5,9 +5,9 @@ import type { Header } from '../http2/hpack-encoder.js';
 import type { Claim } from '../transit/lane.js';
 import type { ClientConnection } from './client.js';
 import { MessageStream } from './message-receiver.js';
-import { grpcContentType } from './request-head.js';
 import type { ResponseHead } from './response-head.js';
 import type { GrpcCode } from './service.js';
+import { grpcContentType } from './service.js';
 import { encodeTimeout } from './status.js';
 
 /** Callbacks for the events of a call. One object can serve many calls. */

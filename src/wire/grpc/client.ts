@@ -17,7 +17,7 @@ import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import { errorCode } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
-import { Lane } from '../transit/lane.js';
+import type { Lane } from '../transit/lane.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { CallHead, ClientCall, type ClientEvents } from './client-call.js';
 import { InboxPool } from './inbox.js';
@@ -28,8 +28,11 @@ import { type GrpcCode, grpcCode } from './service.js';
 import { encodeTimeout } from './status.js';
 
 export interface ClientLimits extends ConnectionLimits, ReceiverLimits {
-  /** The total size of the messages, each larger than its window, that may be arriving at once. */
-  readonly loanBytesMax: number;
+  /**
+   * Creates the connection's lane, which limits the total size of the messages, each larger than its window, that may be
+   * arriving at once. Default: no limit. The caller creates it, so that other clients do not load its code.
+   */
+  readonly newLoanLane?: () => Lane;
   /** The total size of the open streams' windows. They are halved and doubled to stay below it. */
   readonly windowsBytesMax: number;
 }
@@ -37,7 +40,6 @@ export interface ClientLimits extends ConnectionLimits, ReceiverLimits {
 export const clientDefaults: ClientLimits = {
   ...connectionDefaults,
   messageBytesMax: 0x7fff_ffff,
-  loanBytesMax: Number.POSITIVE_INFINITY,
   windowsBytesMax: Number.POSITIVE_INFINITY,
   streamWindowBytes: 1_048_576,
   keepalive: { ...connectionDefaults.keepalive, intervalMs: Number.POSITIVE_INFINITY },
@@ -69,7 +71,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   /** Calls that wait until the server allows another stream. */
   #waiting: ClientCall[] = [];
   readonly #deadlines = new CallDeadlines();
-  readonly #largeMessages: Lane;
+  readonly #largeMessages: Lane | undefined;
 
   constructor(host: ClientHost, options: Partial<ClientLimits> = {}) {
     this.#host = host;
@@ -78,7 +80,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     // Larger steps save copies, but would multiply the memory that small windows are meant to bound.
     const growth = Number.isFinite(this.#limits.windowsBytesMax) ? 2 : 8;
     this.#receiver = new MessageReceiver(this.http2, this.#limits, this, inboxes, growth);
-    this.#largeMessages = new Lane(this.#limits.loanBytesMax);
+    this.#largeMessages = this.#limits.newLoanLane?.();
   }
 
   receive(chunk: Bytes, nowMs: number): void {
@@ -230,6 +232,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   }
 
   mayComplete(call: ClientCall, length: number): boolean {
+    if (this.#largeMessages === undefined) return true;
     call.claim ??= this.#largeMessages.reserve(call, length, {
       granted: () => this.#receiver.lend(call),
       progress: () => undefined,

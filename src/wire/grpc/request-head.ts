@@ -6,7 +6,7 @@ import { ClientCounters, MethodCounters, RequestCount } from '../../base/metrics
 import { nameKind } from '../http2/header-field.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import type { GrpcCode, Method, Services } from './service.js';
-import { grpcCode } from './service.js';
+import { grpcCode, grpcContentType } from './service.js';
 import { parseTimeout, quote } from './status.js';
 
 /** A response without messages. `httpStatus` is 200 for a gRPC error, and differs if the request is not valid gRPC. */
@@ -41,8 +41,6 @@ export class RequestHead {
 
   constructor(readonly block: HeaderBlock) {}
 }
-
-export const grpcContentType = 'application/grpc';
 
 /** Resolves request headers to one of the server's methods, or to an error response. */
 export class MethodRegistry {

@@ -17,10 +17,10 @@ import { CallMemory, type CallTransport } from '../transit/call-memory.js';
 import { MessageStream } from './message-receiver.js';
 import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
 import type { NonGrpcExchange } from './non-grpc.js';
-import { dummyCounters, grpcContentType, type RequestHead } from './request-head.js';
+import { dummyCounters, type RequestHead } from './request-head.js';
 import { retryableMethods } from './retryable-methods.js';
 import type { ServerConnection } from './server-connection.js';
-import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from './service.js';
+import { type Call, type CallObserver, type GrpcCode, grpcCode, grpcContentType, type Method } from './service.js';
 import { encodeStatusText } from './status.js';
 
 export const statusOk: Header = { name: ':status', value: '200' };

@@ -25,10 +25,10 @@ import type { InboxPool } from './inbox.js';
 import { MessageReceiver, type MessageSink } from './message-receiver.js';
 import { messagePrefixBytes } from './messages.js';
 import { NonGrpcExchange, type NonGrpcHandler } from './non-grpc.js';
-import { type ErrorResponse, grpcContentType, type MethodRegistry } from './request-head.js';
+import type { ErrorResponse, MethodRegistry } from './request-head.js';
 import type { ConnectionHost, GrpcLimits } from './server.js';
 import { ServerCall, statusOk } from './server-call.js';
-import { catchUpMs, type GrpcCode, grpcCode } from './service.js';
+import { catchUpMs, type GrpcCode, grpcCode, grpcContentType } from './service.js';
 import type { SlowCalls } from './slow-calls.js';
 import { encodeStatusText } from './status.js';
 

@@ -169,3 +169,5 @@ export const catchUpMs = 2000;
 
 /** All methods of the server, by full path. */
 export type Services = ReadonlyMap<string, Method>;
+
+export const grpcContentType = 'application/grpc';

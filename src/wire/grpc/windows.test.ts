@@ -1,10 +1,12 @@
 // Proves: a slow reader slows its sender down, memory stays within the windows, and every message arrives whole.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { chat, head, Record, setUp, unary } from '../../server/fixtures/echo-service.js';
 import { TransitBudget } from '../transit/budget.js';
+import { Lane } from '../transit/lane.js';
 import type { Call } from './service.js';
 
 test('a paused call receives no messages, and the server holds no more than its window', () => {
@@ -122,7 +124,8 @@ test('with any chunks, windows, pauses and messages, every message is delivered 
   forSeeds(60, (random) => {
     const transit = new TransitBudget();
     for (const bytes of [1, 1 << 20]) transit.requests(bytes).bytesMax = 1 + random.below(300_000);
-    const limits = { streamWindowBytes: 65_535 + random.below(100_000), loanBytesMax: 1 + random.below(300_000) };
+    const [streamWindowBytes, loanBytesMax] = [65_535 + random.below(100_000), 1 + random.below(300_000)];
+    const limits = { streamWindowBytes, newLoanLane: () => new Lane(loanBytesMax) };
     const { pipe } = setUp({ transit, stalledReplyMs: 1e9 }, limits);
     const calls = Array.from({ length: 1 + random.below(6) }, () => {
       const record = new Record();

@@ -12,7 +12,7 @@
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
 import { encodeRawText } from '../proto/raw-text.js';
-import { Reader } from '../proto/reader.js';
+import { Reader, readRawString } from '../proto/reader.js';
 import { varint64Size, varintSize, type Writer } from '../proto/writer.js';
 
 const headerField = 100;
@@ -136,7 +136,7 @@ export class InternalRaftRequest {
           this.idHi = reader.hi;
           break;
         case 0x12:
-          this.username = reader.rawString();
+          this.username = readRawString(reader);
           break;
         case 0x18:
           this.authRevision = reader.uint64();

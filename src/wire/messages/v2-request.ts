@@ -2,7 +2,7 @@
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeFailure } from '../proto/failure.js';
 import { encodeRawText, hasRawBytes } from '../proto/raw-text.js';
-import { Reader } from '../proto/reader.js';
+import { Reader, readInternedString, readRawString } from '../proto/reader.js';
 import type { Writer } from '../proto/writer.js';
 
 export interface V2Request {
@@ -96,10 +96,10 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.isFromEtcd = reader.bool();
         break;
       case tag.method:
-        request.method = reader.internedString(methods);
+        request.method = readInternedString(reader, methods);
         break;
       case tag.path:
-        request.path = reader.rawString();
+        request.path = readRawString(reader);
         break;
       case tag.value:
         request.value = reader.view();
@@ -108,7 +108,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.isDirectory = reader.bool();
         break;
       case tag.prevValue:
-        request.prevValue = reader.rawString();
+        request.prevValue = readRawString(reader);
         break;
       case tag.prevIndex:
         request.prevIndex = reader.unsignedBigint();

@@ -199,26 +199,6 @@ export class Reader {
     return '';
   }
 
-  /** Reads a string that may be invalid UTF-8, as old versions of etcd logged. See `raw-text.ts`. */
-  rawString(): string {
-    const stop = this.bytesField();
-    return this.failure === decodeFailure.none ? decodeRawText(this.bytes.subarray(this.fieldStart, stop)) : '';
-  }
-
-  /** Reads a string. Fast path: if it equals one of the short ASCII `candidates`, returns that without decoding. */
-  internedString(candidates: readonly string[]): string {
-    const { bytes, at } = this;
-    for (const word of candidates) {
-      if (bytes[at] !== word.length || at + word.length >= this.end) continue;
-      let same = 0;
-      while (same < word.length && bytes[at + 1 + same] === word.charCodeAt(same)) same++;
-      if (same < word.length) continue;
-      this.at += 1 + same;
-      return word;
-    }
-    return this.string();
-  }
-
   /** Limits the reader to the nested message that begins here. Pass the result to `leave`. */
   enter(): number {
     const outer = this.end;
@@ -277,4 +257,26 @@ export class Reader {
       if (this.failure !== decodeFailure.none) return;
     }
   }
+}
+
+// Only the server reads these strings. Unlike methods, functions stay out of a client's bundle.
+
+/** Reads a string that may be invalid UTF-8, as old versions of etcd logged. See `raw-text.ts`. */
+export function readRawString(reader: Reader): string {
+  const stop = reader.bytesField();
+  return reader.failure === decodeFailure.none ? decodeRawText(reader.bytes.subarray(reader.fieldStart, stop)) : '';
+}
+
+/** Reads a string. Fast path: if it equals one of the short ASCII `candidates`, returns that without decoding. */
+export function readInternedString(reader: Reader, candidates: readonly string[]): string {
+  const { bytes, at } = reader;
+  for (const word of candidates) {
+    if (bytes[at] !== word.length || at + word.length >= reader.end) continue;
+    let same = 0;
+    while (same < word.length && bytes[at + 1 + same] === word.charCodeAt(same)) same++;
+    if (same < word.length) continue;
+    reader.at += 1 + same;
+    return word;
+  }
+  return reader.string();
 }

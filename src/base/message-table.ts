@@ -18,6 +18,14 @@ export type FieldRow = readonly [
   of?: Table<any>,
 ];
 
+type UnnumberedRow = readonly [name: string, kind: FieldKind, label?: FieldLabel, of?: FieldRow[4]];
+
+/** Numbers fields from 1, and makes them `plain` by default. This keeps the tables in a client's bundle small. */
+export const numbered = (rows: readonly UnnumberedRow[]): FieldRow[] =>
+  rows.map(([name, kind, label = 'plain', of], at) =>
+    of ? [name, at + 1, kind, label, of] : [name, at + 1, kind, label],
+  );
+
 /** `T` is the type of the decoded message. */
 export interface Table<T> {
   readonly name: string;

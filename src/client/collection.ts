@@ -219,7 +219,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   ): Promise<PutResult<Read> | undefined> {
     checkUpdateOptions(options);
     checkLeaseOptions(options);
-    const plan = async (old: Pair<Read> | undefined) => {
+    const plan = async (pair: Pair<Read> | undefined) => {
+      const old = pair && this.at(bytesOf(key)).forUpdate(pair);
       const value = await change(old);
       return value === undefined ? undefined : this.planUpdate(key, old, value, options);
     };
@@ -230,7 +231,11 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   planUpdate(key: Key, old: object | undefined, value: Written, options: UpdateOptions): PendingPut {
     checkLeaseOptions(options);
     const ignoreLease = keepsLease(old !== undefined, options);
-    return this.at(bytesOf(key)).encodePut(value, { ...options, ignoreLease }, old instanceof Pair ? old : undefined);
+    return this.at(bytesOf(key)).encodePut(
+      value,
+      { ...options, ignoreLease },
+      old instanceof Pair ? old.replaced : undefined,
+    );
   }
 
   /** Like `update`, but each attempt chooses its own put. `yieldMsMax` limits the wait for other writers. @internal */

@@ -149,7 +149,7 @@ export class Mirror<Value = Uint8Array>
   /** Returns one `invalid` event if `keepLastGood` is set and the pair cannot be decoded, and none otherwise. */
   #invalidEventsOf(pair: Pair<Value>): MirrorEvents<Value>['invalid'][] {
     try {
-      if (this.#keepsLastGood) void pair.value;
+      if (this.#keepsLastGood) pair.peek();
       return [];
     } catch (cause) {
       return [[cause, pair]];

@@ -89,7 +89,7 @@ export class IndexLayout<Read> {
   /** Another program may have stored something that fails the schema, or that the function of this index rejects. */
   storedTermsOf(record: Pair<Read>, index: string): StoredTerms {
     try {
-      return { terms: this.termsOf(record.value, [index]) };
+      return { terms: this.termsOf(record.peek(), [index]) };
     } catch (cause) {
       return { cause };
     }

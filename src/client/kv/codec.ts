@@ -3,24 +3,41 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import { type Loss, lossesOf } from './json-loss.js';
-import { isSame, partAt } from './json-parts.js';
+import { isSame, jsonOf, nameOf, type Path, partAt, withParts } from './json-parts.js';
 import { bytesOf } from './keys.js';
-import { mapsToItself, nameOf, type Reader, strippedPath, unreadable, withDefaults } from './stored-form.js';
-import { retransformedPath, withUnknownFields } from './updated-value.js';
+import { type Reader, unreadable, type Version } from './probes.js';
+import {
+  hasClockDefault,
+  type IsStored,
+  inputForms,
+  isRestorable,
+  stabilityCheck,
+  strippedPath,
+} from './stored-form.js';
+import { storedFieldsOf, unmarked, withMarks, withUnknownFields } from './unknown-fields.js';
+import { retransformedPath } from './updated-value.js';
 
 /** Converts values to the bytes that are stored, and back. */
 export interface Codec<Written, Read> {
   encode(value: Written): Bytes;
   decode(bytes: Bytes): Read;
+  /** Encodes the operand of a comparison. Default: `encode`. @internal */
+  encodeCompared?(value: Written): Bytes;
+  /** Decodes a value that may be written back to the key with this ID. Default: `decode`. @internal */
+  decodeForUpdate?(bytes: Bytes, keyId: string): Read;
   /** Encodes a value that replaces one that the caller has read. Default: `encode`. @internal */
   encodeUpdate?(value: Written, old: Replaced): Bytes;
 }
 
-/** The stored value that a write replaces. */
+/** The stored value that a write replaces, and what the program has seen of it. */
 export interface Replaced {
   readonly valueBytes: Uint8Array;
-  /** Whether the program has seen the decoded value. */
-  readonly isDecoded: boolean;
+  /** The ID that was passed to `decodeForUpdate`. */
+  readonly keyId?: string | undefined;
+  /** The output of a schema, if the program has read it. */
+  readonly seenOutput?: { readonly decoded: unknown } | undefined;
+  /** Whether the program has read the stored JSON. */
+  readonly hasSeenInput?: boolean | undefined;
 }
 
 export const bytesCodec: Codec<string | Uint8Array, Uint8Array> = {
@@ -71,9 +88,12 @@ export function withKey(cause: unknown, key: string): unknown {
   return cause instanceof SyntaxError ? new SyntaxError(messagePrefixFor(key) + cause.message, { cause }) : cause;
 }
 
-function issueText({ message, path = [] }: SchemaIssue): string {
-  const names = path.map((step) => String(typeof step === 'object' ? step.key : step));
-  return names.length === 0 ? message : `${names.join('.')}: ${message}`;
+const pathOf = ({ path = [] }: SchemaIssue): Path =>
+  Array.from(path, (step) => String(typeof step === 'object' ? step.key : step));
+
+function issueText(issue: SchemaIssue): string {
+  const names = pathOf(issue);
+  return names.length === 0 ? issue.message : `${names.join('.')}: ${issue.message}`;
 }
 
 /**
@@ -98,56 +118,100 @@ export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>)
 }
 
 function schemaCodec<Written, Read>(schema: StandardSchema<Written, Read>): Codec<Written, Read> {
-  const read: Reader = (stored) => orUnreadable(() => validate(schema, JSON.parse(JSON.stringify(stored))));
-  const versionOf = (value: Written) => {
-    const output = validate(schema, value);
-    if (!mapsToItself(read, output)) return { stored: storedInput(schema, read, value, output), output, isInput: true };
-    // Keep the order of the fields if the schema has changed nothing else, because conditions compare bytes.
-    return { stored: isSame(output, value) && lossesOf(value).length === 0 ? value : output, output, isInput: false };
-  };
+  const read = readerOf(schema);
+  const decode = (bytes: Bytes) => validate(schema, JSON.parse(text(bytes)));
+  const encode = (value: Written) => utf8(stringify(versionOf(schema, value).stored));
   return {
-    encode: (value) => utf8(stringify(versionOf(value).stored)),
-    decode: (bytes) => validate(schema, JSON.parse(text(bytes))),
-    encodeUpdate(value, { valueBytes, isDecoded }) {
-      const { stored, output, isInput } = versionOf(value);
-      const next = { stored: JSON.parse(stringify(stored)), output };
-      const before = orUnreadable(() => JSON.parse(text(valueBytes as Bytes)));
-      const old = { stored: before, output: read(before) };
-      const path = isInput && isDecoded ? retransformedPath(read, old, next) : undefined;
-      if (path !== undefined)
-        throw new TypeError(`the schema would transform ${nameOf(path)} twice: convert it back to the schema's input`);
-      return utf8(stringify(withUnknownFields(read, old, next)));
+    encode,
+    decode,
+    encodeCompared(value) {
+      // A record may hold either form, depending on which client wrote it, and a generated default has no one form.
+      const json = stringify(versionOf(schema, value).stored);
+      if (json === jsonOf(value)) return utf8(json);
+      throw new TypeError(
+        'the schema changes this value, so its bytes cannot be compared: compare modRevision instead',
+      );
+    },
+    decodeForUpdate: (bytes, keyId) =>
+      withMarks(read, { stored: JSON.parse(text(bytes)), output: decode(bytes) }, keyId),
+    encodeUpdate(value, replaced) {
+      const stored = parsed(replaced.valueBytes);
+      if (stored === undefined) return encode(value);
+      const old = { stored, output: read(stored).value };
+      const isStored = replaced.hasSeenInput ? storedFieldsOf(stored) : undefined;
+      const next = versionOf(schema, value, isStored);
+      const path = replaced.seenOutput && retransformedPath(read, old, next);
+      if (path === undefined)
+        return utf8(stringify(withUnknownFields(read, { ...replaced, ...old, isStored }, { ...next, value })));
+      throw new TypeError(
+        `the schema could transform ${nameOf(path)} twice: start from the stored input, with old.json() instead of old.value, or in an stm by reading through a collection without the schema`,
+      );
     },
   };
 }
 
-function orUnreadable(read: () => unknown): unknown {
+function readerOf(schema: StandardSchema<unknown>): Reader {
+  return (stored, parts) => {
+    try {
+      return { value: validate(schema, withParts(stored, parts)), issues: [] };
+    } catch (cause) {
+      const issues = cause instanceof InvalidValueError ? Array.from(cause.issues, pathOf) : [];
+      return { value: unreadable, issues: issues.length > 0 ? issues : [[]] };
+    }
+  };
+}
+
+function parsed(bytes: Uint8Array): unknown {
   try {
-    return read();
+    return JSON.parse(text(bytes as Bytes));
   } catch {
-    return unreadable;
+    return undefined;
   }
 }
 
-/** Returns the JSON value to store for a schema that does not map `output` to itself. */
-function storedInput(schema: StandardSchema<unknown>, read: Reader, value: unknown, output: unknown): unknown {
-  const json = stringify(value);
-  const input: unknown = JSON.parse(json);
-  const stored = [withDefaults(read, input, output), input].find((each) => isSame(read(each), output));
-  // Objects with private fields compare as equal, so look at the parts that JSON changes even then.
-  const again = stored === undefined ? validateStored(schema, json) : read(stored);
-  const losses = lossesOf(value);
-  const loss = losses.find(({ path }) => !isDeepStrictEqual(partAt(again, path), partAt(output, path)));
-  if (loss !== undefined) throw lossError(loss);
-  if (stored === undefined) {
-    if (losses[0] !== undefined && isSame(read(input), again)) throw lossError(losses[0]);
-    throw new TypeError(
-      'the schema generates a part of the value again on each read: pass that part, or make it a default',
-    );
+/** Chooses what to store for a value. `isStored` tells which stripped fields may stay. */
+function versionOf(
+  schema: StandardSchema<unknown>,
+  marked: unknown,
+  isStored?: IsStored,
+): Version & { isInput: boolean } {
+  const [read, value] = [readerOf(schema), unmarked(marked)];
+  const output = validate(schema, value);
+  const isStable = stabilityCheck(schema, read, value, output);
+  if (isRestorable(output) && isStable(output)) {
+    // Keep the order of the fields if the schema has changed nothing else, because conditions compare bytes.
+    const [json, given] = [stringify(output), jsonOf(value)];
+    const isUnchanged = given !== undefined && given !== json && isSame(JSON.parse(given), JSON.parse(json));
+    return { stored: JSON.parse(isUnchanged ? given : json), output, isInput: false };
   }
-  const path = strippedPath(read, stored, output);
-  if (path === undefined) return stored;
+  const stored = storedInput(schema, value, output, isStable);
+  const path = strippedPath(read, { stored, output }, isStored);
+  if (path === undefined) return { stored, output, isInput: true };
   throw new TypeError(`the schema strips ${nameOf(path)}, but its input must be stored: remove that field first`);
+}
+
+/** Returns the JSON value to store for a schema that does not map `output` to itself. */
+function storedInput(
+  schema: StandardSchema<unknown>,
+  value: unknown,
+  output: unknown,
+  isStable: (stored: unknown) => boolean,
+): unknown {
+  const [read, json] = [readerOf(schema), stringify(value)];
+  const input: unknown = JSON.parse(json);
+  const stored = inputForms(read, input, output).find(isStable);
+  const losses = lossesOf(value);
+  if (stored === undefined || losses.length > 0) {
+    // Objects with private fields compare as equal, so look at the parts that JSON changes even then.
+    const again = stored === undefined ? validateStored(schema, json) : read(stored).value;
+    const loss = losses.find(({ path }) => !isDeepStrictEqual(partAt(again, path), partAt(output, path)));
+    if (loss !== undefined) throw lossError(loss);
+    if (stored === undefined && losses[0] !== undefined && isSame(read(input).value, again)) throw lossError(losses[0]);
+  }
+  if (stored !== undefined && !hasClockDefault(read, { stored, output })) return stored;
+  throw new TypeError(
+    'the schema generates a part of the value again on each read: make it a default that JSON can store, as z.coerce.date().default(...) does',
+  );
 }
 
 function stringify(value: unknown): string {

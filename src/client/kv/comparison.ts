@@ -53,7 +53,11 @@ export function modRevisionAt(span: Span): Property<number> {
 }
 
 export function valueAt<Written>(span: Span, codec: Codec<Written, unknown>): Property<Written> {
-  return new Property((value) => ({ ...span, target: VALUE, value: codec.encode(value) }));
+  return new Property((value) => ({
+    ...span,
+    target: VALUE,
+    value: codec.encodeCompared?.(value) ?? codec.encode(value),
+  }));
 }
 
 export function leaseAt(span: Span): Property<bigint> {

@@ -110,8 +110,18 @@ export class KeyRef<Written, Read> extends Ref<Written, Read> {
   }
 
   /** @internal */
+  get codec(): object {
+    return this.space.codec;
+  }
+
+  /** @internal */
   pairOf(stored: KeyValue): Pair<Read> {
     return this.space.pair(stored);
+  }
+
+  /** Returns a copy of a pair of this key, for a callback that may write its value back. @internal */
+  forUpdate(pair: Pair<unknown>): Pair<Read> {
+    return pair.forUpdate(this.space.codec, this.id);
   }
 
   /** Encodes a put. `old` is the pair that the value was derived from, if any. @internal */

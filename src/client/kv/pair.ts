@@ -2,7 +2,7 @@
 import { type Bytes, text } from '../../base/bytes.js';
 import type { KeyValue } from '../../gen/api.js';
 import { jsonOf } from '../printable.js';
-import { type Codec, withKey } from './codec.js';
+import { type Codec, type Replaced, withKey } from './codec.js';
 
 /** A key and its value, with the revisions and the lease that etcd stores for them. */
 export class Pair<Value = Uint8Array> {
@@ -21,6 +21,9 @@ export class Pair<Value = Uint8Array> {
   readonly lease: bigint;
   readonly #codec: Codec<never, Value>;
   #value: { readonly decoded: Value } | undefined;
+  #keyId: string | undefined;
+  #hasSeenValue = false;
+  #hasSeenText = false;
 
   /** `prefixBytes` is the length of the namespace prefix, which is stripped from the key. */
   constructor(stored: KeyValue, codec: Codec<never, Value>, prefixBytes: number) {
@@ -42,21 +45,46 @@ export class Pair<Value = Uint8Array> {
    * does not end a watch or a listing.
    */
   get value(): Value {
+    const value = this.peek();
+    this.#hasSeenValue = true;
+    return value;
+  }
+
+  /** Returns the value for the client's own use, which does not count as a read by the program. @internal */
+  peek(): Value {
+    const [codec, bytes, keyId] = [this.#codec, this.valueBytes as Bytes, this.#keyId];
     try {
-      this.#value ??= { decoded: this.#codec.decode(this.valueBytes as Bytes) };
+      this.#value ??= {
+        decoded:
+          keyId !== undefined && codec.decodeForUpdate ? codec.decodeForUpdate(bytes, keyId) : codec.decode(bytes),
+      };
     } catch (cause) {
       throw withKey(cause, this.key);
     }
     return this.#value.decoded;
   }
 
-  /** @internal */
-  get isDecoded(): boolean {
-    return this.#value !== undefined;
+  /** Returns a copy whose value may be written back to the key with this ID. @internal */
+  forUpdate<Read>(codec: Codec<never, Read>, keyId: string): Pair<Read> {
+    const pair = new Pair({ ...this, key: this.keyBytes as Bytes, value: this.valueBytes as Bytes }, codec, 0);
+    pair.#keyId = keyId;
+    return pair;
+  }
+
+  /** Describes this pair to the write that replaces it. @internal */
+  get replaced(): Replaced {
+    const hasSchema = this.#codec.encodeUpdate !== undefined;
+    return {
+      valueBytes: this.valueBytes,
+      keyId: this.#keyId,
+      seenOutput: this.#hasSeenValue && hasSchema ? this.#value : undefined,
+      hasSeenInput: this.#hasSeenText || (this.#hasSeenValue && !hasSchema),
+    };
   }
 
   /** Returns the value as a string. */
   text(): string {
+    this.#hasSeenText = true;
     return text(this.valueBytes as Bytes);
   }
 
@@ -88,6 +116,6 @@ export class Pair<Value = Uint8Array> {
 
   #summary(): object {
     const { key, version, createRevision, modRevision, lease } = this;
-    return { key, text: this.text(), version, createRevision, modRevision, lease };
+    return { key, text: text(this.valueBytes as Bytes), version, createRevision, modRevision, lease };
   }
 }

@@ -8,6 +8,7 @@ import { Commit } from '../commit/plan.js';
 import { EtcdError } from '../errors.js';
 import { checkDeleteOptions, checkStmGetOptions, checkStmOptions, checkStmPutOptions } from '../mistyped-options.js';
 import type { ClientParts } from '../parts.js';
+import type { Replaced } from './codec.js';
 import type { Comparison } from './comparison.js';
 import type { PendingPut } from './expiring-put.js';
 import type { LeaseOptions } from './lease-options.js';
@@ -49,6 +50,13 @@ interface Write {
   readonly lease: LeaseOptions | undefined;
 }
 
+/** A pair as one collection decodes it. A callback may read a key both with and without its schema. */
+interface View {
+  readonly source: Pair<unknown>;
+  readonly codec: object;
+  readonly pair: Pair<unknown>;
+}
+
 /**
  * The handle through which an `stm` callback reads and writes. Refer to keys with `etcd.at(key)`, or with a
  * collection's `at`.
@@ -59,6 +67,8 @@ export class Stm {
   readonly #isSerializable: boolean;
   readonly #reads = new Map<string, { readonly pair: Pair<unknown> | undefined; readonly unchanged: Comparison }>();
   readonly #writes = new Map<string, Write>();
+  /** The copies of each key's pairs that `get` has decoded, with the newest last. */
+  readonly #views = new Map<string, View[]>();
   /** The revision of the first read. With `serializable`, later reads wait for it and use the same revision. */
   #firstRevision: Promise<number> | undefined;
 
@@ -82,7 +92,23 @@ export class Stm {
     checkIsKey(ref);
     checkStmGetOptions(options);
     const { pair } = this.#writes.get(ref.id) ?? this.#reads.get(ref.id) ?? (await this.#read(ref));
-    return pair?.value as Read | undefined;
+    if (pair === undefined) return undefined;
+    const views = this.#views.get(ref.id) ?? [];
+    let view = views.find(({ source, codec }) => source === pair && codec === ref.codec);
+    if (view === undefined) {
+      view = { source: pair, codec: ref.codec, pair: ref.forUpdate(pair) };
+      this.#views.set(ref.id, [...views, view]);
+    }
+    return view.pair.value as Read;
+  }
+
+  /** Describes what a put replaces. Its value may come from any earlier `get` of the key. */
+  #replaced(keyId: string): Replaced | undefined {
+    const { pair } = this.#writes.get(keyId) ?? this.#reads.get(keyId) ?? {};
+    if (pair === undefined) return undefined;
+    const seen = (this.#views.get(keyId) ?? []).map((view) => view.pair.replaced);
+    const seenOutput = seen.findLast((each) => each.seenOutput)?.seenOutput;
+    return { valueBytes: pair.valueBytes, keyId, seenOutput, hasSeenInput: seen.some((each) => each.hasSeenInput) };
   }
 
   async #read(ref: AnyRef) {
@@ -111,7 +137,7 @@ export class Stm {
     if (lease === undefined && (shared.ttlSeconds ?? shared.lease) !== undefined)
       throw new TypeError("stm has no options 'ttlSeconds' and 'lease': pass them to each put");
     const detaches = (ignoreLease ?? shared.ignoreLease) === false;
-    const put = ref.encodePut(value, lease ?? {}, (this.#writes.get(ref.id) ?? this.#reads.get(ref.id))?.pair);
+    const put = ref.encodePut(value, lease ?? {}, this.#replaced(ref.id));
     const unstored = { version: 0, createRevision: 0, modRevision: 0, lease: 0n };
     const write = { ref, put, pair: ref.pairOf({ ...unstored, key: ref.fullKey, value: put.value as Bytes }) };
     this.#writes.set(ref.id, { ...write, lease: lease ?? (detaches ? {} : undefined) });

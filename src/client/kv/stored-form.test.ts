@@ -7,14 +7,21 @@ import * as v from 'valibot';
 import { z } from 'zod';
 import { text, utf8 } from '../../base/bytes.js';
 import { jsonCodec, type StandardSchema } from './codec.js';
+import { Pair } from './pair.js';
 
 type Fields = Record<string, unknown>;
 
 function codecOf(schema: object) {
   const codec = jsonCodec(schema as StandardSchema<unknown, Fields>);
   const read = (json: string) => codec.decode(utf8(json));
-  const update = (json: string, change: (old: Fields) => unknown, isDecoded = true) =>
-    JSON.parse(text(codec.encodeUpdate?.(change(read(json)), { valueBytes: utf8(json), isDecoded }) ?? utf8('')));
+  /** Without `readsValue`, `change` gets the stored JSON. */
+  const update = (json: string, change: (old: Fields) => unknown, readsValue = true) => {
+    const revisions = { version: 1, createRevision: 1, modRevision: 1, lease: 0n };
+    const old = new Pair({ ...revisions, key: utf8('k'), value: utf8(json) }, codec, 0).forUpdate(codec, 'k');
+    return JSON.parse(
+      text(codec.encodeUpdate?.(change(readsValue ? old.value : old.json()), old.replaced) ?? utf8('')),
+    );
+  };
   return { write: (value: unknown) => text(codec.encode(value)), read, update };
 }
 
@@ -72,7 +79,10 @@ for (const [library, schemas] of Object.entries(libraries)) {
   test(`${library}: an update does not transform twice`, () => {
     const stored = '{"amount":5,"at":1,"note":"a"}';
     throws(() => prices.update(stored, (old) => ({ ...old, note: 'b' })), /transform 'amount' twice/);
-    for (const amount of [5, 7]) equal(prices.update(stored, (old) => ({ ...old, amount })).amount, amount);
+    for (const amount of [5, 7]) {
+      throws(() => prices.update(stored, (old) => ({ ...old, amount })), /old\.json\(\)/);
+      equal(prices.update(stored, (old) => ({ ...old, amount }), false).amount, amount);
+    }
     equal(prices.update(stored, () => ({ amount: 500, note: '' }), false).amount, 500);
   });
 
@@ -83,7 +93,7 @@ for (const [library, schemas] of Object.entries(libraries)) {
       password: '',
     }));
     deepEqual(updated, { name: 'b', id: '1', role: 'admin' });
-    equal(prices.update('{"amount":5,"note":"","tax":1}', (old) => ({ ...old, amount: 6 })).tax, 1);
+    equal(prices.update('{"amount":5,"note":"","tax":1}', (old) => ({ ...old, amount: 6 }), false).tax, 1);
   });
 }
 
@@ -135,10 +145,7 @@ test('unknown fields stay with their elements', () => {
   const { update } = codecOf(z.object({ items: z.array(z.object({ n: z.number() })) }));
   const stored = '{"items":[{"n":1,"x":1},{"n":2,"x":2}],"__proto__":7}';
   const after = (...numbers: number[]) => update(stored, () => ({ items: numbers.map((n) => ({ n })) }));
-  deepEqual(after(0, 2).items, [
-    { n: 0, x: 1 },
-    { n: 2, x: 2 },
-  ]);
+  deepEqual(after(0, 2).items, [{ n: 0 }, { n: 2, x: 2 }]);
   deepEqual(after(2).items, [{ n: 2, x: 2 }]);
   deepEqual(after(0, 2, 1).items, [{ n: 0 }, { n: 2, x: 2 }, { n: 1, x: 1 }]);
   ok(Object.hasOwn(after(), '__proto__'));

@@ -8,7 +8,7 @@
 import { optionsChecker } from './option-checks.js';
 
 /** The options of all calls, except those that only `connect` takes. */
-const optionNames = [
+export const optionNames = [
   ...(['signal', 'timeoutMs', 'endpoint', 'requireLeader', 'token', 'headers'] as const),
   // Reads and watches
   ...(['revision', 'serializable', 'keysOnly', 'limit', 'sortBy', 'order', 'only', 'keepLastGood'] as const),
@@ -38,6 +38,14 @@ export function checkerFor(callName: string, takes: readonly OptionName[], rejec
 
 /** For calls that run a handler many times, and would seem to limit each run. */
 export const noTimeout: Rejections = { 'limit the time of a run in your function': ['timeoutMs'] };
+
+export const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const;
+
+/** For writes and deletions, which would seem to be scheduled or limited as a queue's items are. */
+export const notForWrites: Rejections = {
+  'it takes effect at once, so use a queue': ['delayMs'],
+  "did you mean 'timeoutMs'?": ['timeLimitMs'],
+};
 
 export const leaseOptions = ['ttlSeconds', 'lease', 'ignoreLease'] as const;
 

@@ -35,6 +35,7 @@ import type { Space } from './kv/space.js';
 import { Txn } from './kv/txn.js';
 import { Mirror, type MirrorOptions } from './mirror.js';
 import {
+  checkAtOptions,
   checkCountOptions,
   checkFollowOptions,
   checkRangeOptions,
@@ -264,7 +265,8 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   /** Returns a reference to a key or range for use in transactions: `etcd.at('config/colour').version.equals(0)`. */
   at(key: Key): KeyRef<Written, Read>;
   at(range: KeyRange): RangeRef<Written, Read>;
-  at(keys: Keys): KeyRef<Written, Read> | RangeRef<Written, Read> {
+  at(keys: Keys, unexpected?: unknown): KeyRef<Written, Read> | RangeRef<Written, Read> {
+    checkAtOptions(unexpected);
     return isOneKey(keys) ? new KeyRef(this.space, keys) : new RangeRef(this.space, keys);
   }
 

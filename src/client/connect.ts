@@ -6,7 +6,7 @@ import { type AuthCredentials, checkCredentials } from './channel/credentials.js
 import type { ChannelOptions, ClientChannelOptions } from './channel/options.js';
 import { Etcd, type EtcdOptions } from './etcd.js';
 import { logEvents, loggerOf } from './log.js';
-import { checkConnectOptions, checkSrvOptions, checkTlsOptions } from './mistyped-options.js';
+import { checkAuthOptions, checkConnectOptions, checkSrvOptions, checkTlsOptions } from './mistyped-options.js';
 
 /** The URLs of one or more members, or a domain whose SRV records list them. */
 export type Endpoints = string | readonly string[] | Required<Pick<ChannelOptions, 'srv'>>;
@@ -39,6 +39,8 @@ export interface ConnectOptions
  */
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);
+  if (options.dns && typeof options.dns.resolveSrv !== 'function')
+    throw new TypeError('dns must be a Resolver of node:dns/promises');
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const source = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
   if (source === endpoints) checkSrvOptions(source);
@@ -62,5 +64,6 @@ function checkedTls(tls: ConnectOptions['tls']): ConnectOptions['tls'] {
 function credentialsOf(auth: NonNullable<ConnectOptions['auth']>): ChannelOptions {
   if (typeof auth === 'function') return { credentials: auth };
   const checked = checkCredentials(auth);
+  checkAuthOptions(auth);
   return 'token' in checked ? { authToken: checked.token } : checked;
 }

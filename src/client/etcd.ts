@@ -1,4 +1,5 @@
 /** A client of a cluster. `connect` makes one. */
+
 import { kvService } from '../gen/api.js';
 import { Auth } from './admin/auth.js';
 import { Cluster } from './admin/cluster.js';
@@ -13,6 +14,7 @@ import type { Key } from './kv/keys.js';
 import { revisionOf } from './kv/requests.js';
 import { rootSpace } from './kv/space.js';
 import { LeaseKeeper } from './lease/keeper.js';
+import { checkCloseOptions } from './mistyped-options.js';
 import { Namespace } from './namespace.js';
 import { OrderedReads } from './ordered-reads.js';
 import { WatchHub } from './watch/hub.js';
@@ -108,7 +110,9 @@ export class Etcd extends Namespace implements AsyncDisposable {
    * waits up to a second for that deletion. It waits up to 10 seconds if a `take` from a Go queue is removing an item
    * or putting it back.
    */
-  async close(): Promise<void> {
+  close(): Promise<void>;
+  async close(unexpected?: unknown): Promise<void> {
+    checkCloseOptions(unexpected);
     const { watches, keeper } = this.parts;
     watches.close();
     // Wait only for the removals already in progress, not for those that ending the leases will trigger.

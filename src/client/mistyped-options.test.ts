@@ -36,6 +36,35 @@ test('options that must not be ignored are refused with the right name', async (
   throws(() => connect('127.0.0.1:1', untyped({ namespce: 'a/' })), /did you mean 'namespace'/);
 });
 
+test('a deletion or a write rejects the options that would seem to narrow, guard or delay it', async () => {
+  const all = { prefix: 'a' };
+  for (const name of ['after', 'except', 'filter', 'limit', 'maxModRevision']) {
+    const options = untyped({ [name]: 1 });
+    await rejects(etcd.delete(all, options), /deletes the whole range/);
+    await rejects(etcd.txn().then(etcd.at(all).delete()).commit(options), /deletes the whole range/);
+  }
+  for (const name of ['maxModRevision', 'delayMs', 'timeLimitMs']) {
+    const [options, rejection] = [untyped({ [name]: 1 }), new RegExp(`has no option '${name}'`)];
+    await rejects(etcd.delete('a', options), rejection);
+    await rejects(etcd.put('a', '', options), rejection);
+    await rejects(etcd.update('a', unexpected, options), rejection);
+    await rejects(etcd.stm(unexpected, options), rejection);
+  }
+});
+
+test('at, close, auth and dns reject unknown names, and the methods still serve as callbacks', async () => {
+  const indexed = etcd.collection('a/', undefined, { indexes: { all: { by: String } } });
+  for (const keys of [etcd, indexed]) {
+    throws(() => Reflect.apply(keys.at, keys, ['a', { ttl: 1 }]), /at has no option 'ttl'/);
+    doesNotThrow(() => Reflect.apply(keys.at, keys, ['a', 0, ['a']]));
+  }
+  const client = connect('127.0.0.1:1');
+  await rejects(Reflect.apply(client.close, client, [{ force: true }]), /close has no option 'force'/);
+  await Reflect.apply(client.close, client, [new Event('abort')]);
+  throws(() => connect('127.0.0.1:1', untyped({ auth: { token: 'a', ttl: 1 } })), /auth has no option 'ttl'/);
+  throws(() => connect('127.0.0.1:1', untyped({ dns: { servers: [] } })), /dns must be a Resolver/);
+});
+
 test('ttlSeconds must be positive, and excludes another lease', async () => {
   for (const ttlSeconds of [0, -1, Number.NaN, '5', null])
     await rejects(etcd.put('a', '', untyped({ ttlSeconds })), /must be a positive number/);

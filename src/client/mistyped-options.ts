@@ -1,13 +1,14 @@
 /** What each call of the client takes and rejects, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions, noToken } from '../base/call-options.js';
+import { checkerFor, filters, leaseOptions, noToken, notForWrites, optionNames } from '../base/call-options.js';
 import { optionsChecker } from '../base/option-checks.js';
 import type { TlsSettings } from '../net/tls/tls-settings.js';
 import type { ConnectOptions } from './connect.js';
 
-const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const;
 const readOptions = ['revision', 'serializable', 'keysOnly', 'limit', 'sortBy', 'order'] as const;
 const putOptions = [...leaseOptions, 'ignoreValue', 'previous'] as const;
-const conditions = ['revision'] as const;
+const conditions = ['revision', ...filters] as const;
+/** What would seem to spare some keys of a deletion. */
+export const selections = ['limit', 'after', 'except', 'filter', ...filters] as const;
 
 export const checkReadOptions = checkerFor('a read', [...readOptions, ...filters], {
   'start the range at a later key': ['after'],
@@ -19,31 +20,37 @@ export const checkCountOptions = checkerFor('count', ['revision'], { 'it counts 
 
 export const checkPutOptions = checkerFor('put', putOptions, {
   'use create, replace or a transaction for conditional writes': conditions,
+  ...notForWrites,
 });
 
 export const checkUpdateOptions = checkerFor('update, create or replace', [...leaseOptions, 'previous'], {
   'it has its own condition, so use a transaction for others': conditions,
   'use attach': ['ignoreValue'],
+  ...notForWrites,
 });
 
 export const checkAttachOptions = checkerFor('attach', ['previous'], {
   'pass a lease as the argument': ['ttlSeconds', 'ignoreLease'],
   'use a transaction for conditional writes': conditions,
+  ...notForWrites,
 });
 
 export const checkDeleteOptions = checkerFor('delete', ['previous'], {
-  'it deletes the whole range': ['limit', ...filters],
+  'it deletes the whole range': selections,
   'use a transaction for conditional writes': conditions,
+  ...notForWrites,
 });
 
 export const checkCommitOptions = checkerFor('commit', [...putOptions, 'revision']);
 
 export const checkStmOptions = checkerFor('stm', ['isolation', ...leaseOptions], {
   'it reads the latest revision, and writes only if that is unchanged': conditions,
+  ...notForWrites,
 });
 
 export const checkStmPutOptions = checkerFor('stm.put', leaseOptions, {
   'read the key with stm.get, and decide then': [...conditions, 'ignoreValue'],
+  ...notForWrites,
 });
 
 export const checkStmGetOptions = checkerFor('stm.get', [], { 'it reads at the revision of the stm': ['revision'] });
@@ -95,6 +102,17 @@ export const checkConnectOptions = optionsChecker('connect', {
     "did you mean 'namespace'?": ['prefix'],
   },
 });
+
+export const checkAuthOptions = optionsChecker('auth', { takes: ['user', 'password', 'token'] });
+
+/** Checks only plain objects, because a method that is used as a callback gets an index, an event or a signal's name. */
+const ifPlain = (check: (options: object) => void) => (argument: unknown) => {
+  if (argument?.constructor === Object) check(argument);
+};
+
+export const checkAtOptions = ifPlain(optionsChecker('at', { takes: [] }));
+
+export const checkCloseOptions = ifPlain(optionsChecker('close', { takes: [], tolerates: optionNames }));
 
 export const checkSrvOptions = optionsChecker('the first argument of connect', { takes: ['srv'] });
 

@@ -1,5 +1,6 @@
 /** A collection that maintains indexes. Every write changes the entries in its own transaction, or throws. */
-import { checkerFor } from '../../base/call-options.js';
+
+import { checkerFor, filters } from '../../base/call-options.js';
 import type { CallOptions } from '../caller.js';
 import { Collection } from '../collection.js';
 import { Deadline, type Remaining } from '../deadline.js';
@@ -9,6 +10,7 @@ import type { KeyRef, Operation, RangeRef } from '../kv/operation.js';
 import type { Pair } from '../kv/pair.js';
 import type { AttachOptions, DeleteOptions, DeleteResult, PutOptions, PutResult, TtlOptions } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
+import { checkAtOptions } from '../mistyped-options.js';
 import type { ClientParts } from '../parts.js';
 import { addEntries, checkEntries } from './build.js';
 import { ensureBuilt, unbuiltOf } from './ensure-built.js';
@@ -22,7 +24,6 @@ export interface CollectionOptions<Value, Name extends string> {
   readonly indexes: Readonly<Record<Name, Index<Value>>>;
 }
 
-const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision', 'maxCreateRevision'] as const;
 const checkFindOptions = checkerFor('find', ['limit', 'after', 'revision'], {
   'it returns whole records in key order': ['keysOnly', 'sortBy', 'order', ...filters],
 });
@@ -136,7 +137,8 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
   override at(key: Key): KeyRef<Written, Read>;
   /** @internal */
   override at(range: KeyRange): RangeRef<Written, Read>;
-  override at(keys: Keys): KeyRef<Written, Read> | RangeRef<Written, Read> {
+  override at(keys: Keys, unexpected?: unknown): KeyRef<Written, Read> | RangeRef<Written, Read> {
+    checkAtOptions(unexpected);
     return this.#refTo(keys);
   }
 

@@ -4,7 +4,7 @@ import type { RequestOp, ResponseOp, TxnRequest, TxnResponse } from '../../gen/a
 import type { CallOptions } from '../caller.js';
 import { untilCommitted } from '../commit/attempt.js';
 import { type Branches, Commit, hasDerived } from '../commit/plan.js';
-import { checkCommitOptions } from '../mistyped-options.js';
+import { checkCommitOptions, selections } from '../mistyped-options.js';
 import type { ClientParts } from '../parts.js';
 import type { Comparison } from './comparison.js';
 import { operationsOf, type PendingPut, sendTxn } from './expiring-put.js';
@@ -197,6 +197,9 @@ function rejectMisplacedOptions(
   rejectIfLacked('ignoreValue', ({ requestPut }) => requestPut && !requestPut.ignoreValue);
   rejectIfLacked('previous', ({ requestPut, requestDeleteRange: write = requestPut }) => write && !write.prevKv);
   rejectIfLacked('revision', ({ requestRange }) => requestRange?.revision === undefined);
+  const selection = selections.find((name) => Reflect.get(options, name) !== undefined);
+  if (selection && operationsOf({ success: [request] }).some((it) => it.requestDeleteRange?.rangeEnd?.length))
+    throw new TypeError(`a transaction has no option '${selection}': it deletes the whole range`);
 }
 
 function lacksLease({ requestPut }: Init<RequestOp>): boolean {

@@ -1,11 +1,12 @@
 /** What counters and rate limiters take and reject, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions } from '../../base/call-options.js';
+import { checkerFor, filters, leaseOptions, notForWrites } from '../../base/call-options.js';
 
 export const checkCounterOptions = checkerFor('counter', [], { 'pass it to add': leaseOptions });
 
 const notForAdditions = {
-  'use a transaction for conditional writes': ['revision', 'limit'],
+  'use a transaction for conditional writes': ['revision', 'limit', ...filters],
   'subtract the amount from the result': ['previous'],
+  ...notForWrites,
 } as const;
 
 export const checkCounterAddOptions = checkerFor('add', leaseOptions, notForAdditions);

@@ -1,5 +1,5 @@
 /** What each call of a queue takes and rejects, under the rule in `base/call-options.ts`. */
-import { checkerFor, leaseOptions, noToken } from '../../base/call-options.js';
+import { checkerFor, leaseOptions, noToken, notForWrites } from '../../base/call-options.js';
 
 const forWork = {
   'pass it to work, which runs the items': ['timeLimitMs', 'attempts', 'maxAttempts', 'backoff'],
@@ -56,7 +56,10 @@ export const checkCountsOptions = checkerFor('counts', [], { 'it shows the curre
 
 export const checkGetOptions = checkerFor('get', [], { 'it shows the current state': ['revision'] });
 
-export const checkCancelOptions = checkerFor('cancel', [], { 'it acts on the current state': ['revision'] });
+export const checkCancelOptions = checkerFor('cancel', [], {
+  'it acts on the current state': ['revision'],
+  ...notForWrites,
+});
 
 export const checkFailedOptions = checkerFor('failed', [], {
   'it shows the current state': ['revision'],

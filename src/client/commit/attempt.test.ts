@@ -66,6 +66,24 @@ test('a slow update gets its turn, without a change that a watch would see', asy
   );
 });
 
+test("one client's concurrent additions send no more requests than sequential ones", async () => {
+  const { client, sent } = countingClient(member.clientUrl, access);
+  await using _ = client;
+  const [accounts, signups] = [indexed(client, 'burst/', true), counter(client, 'signups')];
+  await accounts.buildIndexes();
+  const signUp = (n: number) => {
+    const account = accounts.at(`${n}`);
+    return client.txn().if(account.version.equals(0)).then(account.put(n), signups.adding()).commit();
+  };
+  sent.requests = 0;
+  await signUp(0);
+  const single = sent.requests;
+  await Promise.all(Array.from({ length: 30 }, (_, n) => signUp(n + 1)));
+  // The rest allows for a look for a claim once a second.
+  ok(sent.requests <= 31 * single + 10, `${sent.requests} requests, and ${single} for one`);
+  equal(await signups.get(), 31);
+});
+
 test('uncontended calls send no more requests than in 0.9.0', async () => {
   const { client, sent } = countingClient(member.clientUrl, access);
   await using _ = client;

@@ -14,10 +14,7 @@ import { idOf } from '../kv/keys.js';
 import type { KeyRef } from '../kv/operation.js';
 import type { Pair } from '../kv/pair.js';
 import type { ClientParts } from '../parts.js';
-import { perClient } from '../per-client.js';
-import { signalOf } from '../time-limit.js';
 import { Contender } from './contender.js';
-import { Turns } from './turns.js';
 
 export const conflict = Symbol('conflict');
 export type OrConflict<Result> = Result | typeof conflict;
@@ -54,6 +51,7 @@ export class Attempt {
   }
 
   async #read(ref: KeyRef<never, unknown>): Promise<KeyValue | undefined> {
+    this.contender.beforeRead(ref.id);
     const { kvs } = await this.parts.caller.call(kvService.range, { key: ref.fullKey }, this.deadline.remaining());
     const modRevision = kvs[0]?.modRevision ?? 0;
     this.guards.push(ref.modRevision.equals(modRevision));
@@ -66,11 +64,11 @@ export class Attempt {
       requestPut?.key ? idOf(requestPut.key) : [],
     );
     await this.contender.yieldToClaims(written);
-    return sendTxn(this.parts, txn, this.deadline.remaining());
+    const response = await sendTxn(this.parts, txn, this.deadline.remaining());
+    this.contender.afterWrite(written, response.header?.revision ?? 0);
+    return response;
   }
 }
-
-const turnsOf = perClient(() => new Turns());
 
 /** Repeats `run` until it has no conflict. All attempts share the call's deadline. */
 export async function untilCommitted<Result>(
@@ -81,16 +79,18 @@ export async function untilCommitted<Result>(
 ): Promise<Result> {
   const deadline = new Deadline(options, parts.requestTimeoutMs);
   using contender = new Contender(parts, deadline, yieldMsMax);
-  const first = await run(new Attempt(parts, deadline, contender, true));
-  if (first !== conflict) return first;
-  const retry = async () => {
+  try {
+    const first = await run(new Attempt(parts, deadline, contender, true));
+    if (first !== conflict) return first;
+    await contender.beforeRetries();
     for (;;) {
       const startMs = performance.now();
       const result = await run(new Attempt(parts, deadline, contender, false));
       if (result !== conflict) return result;
       await contender.afterConflict(performance.now() - startMs);
     }
-  };
-  const id = contender.busiestKey;
-  return await (id === undefined ? retry() : turnsOf(parts).take(id, signalOf(deadline.remaining()), retry));
+  } catch (cause) {
+    contender.afterError(cause);
+    throw cause;
+  }
 }

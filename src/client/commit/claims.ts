@@ -2,7 +2,7 @@
  * Claims, with which a starving writer asks the other writers of a key to pause.
  *
  * A claim is an empty lease whose ID is the hash of the key, so it needs no permission and no watch sees it. No
- * condition can test for it. Instead, a client that rewrites a key again and again looks for a claim in the background.
+ * condition can test for it. Instead, a client that has rewritten the key before looks for a claim while it reads the key.
  *
  * Claims only save retries. Each write is still conditional, so one that is missed, lost or left behind does no harm.
  */
@@ -13,11 +13,11 @@ import type { CallOptions } from '../caller.js';
 import { disposalMsMax } from '../lease/lease.js';
 import type { ClientParts } from '../parts.js';
 
-/** Without contention, a client looks for a claim only after this time, and after this many writes of the key. */
-const quiet = { intervalMs: 1000, writes: 4 };
-/** For this long after a conflict or a claim, it looks at every opportunity. */
-const contendedMs = 3000;
-const pollMsMin = 20;
+/** The only writer of a key looks for a claim only after this time, and after this many writes. */
+const alone = { intervalMs: 1000, writes: 4 };
+/** A client is the only writer once it has used the key for this long without a sign of another. */
+const aloneAfterMs = 3000;
+const lookIntervalMsMin = 20;
 
 /** What one client knows about the contention for one key. */
 export class ContendedKey {
@@ -25,12 +25,14 @@ export class ContendedKey {
   writes = 0;
   readonly #parts: ClientParts;
   readonly #id: string;
-  #checked = { atMs: performance.now(), writes: 0 };
-  /** The TTL of the claim that the last check has found, or 0. */
+  #looked = { atMs: performance.now(), writes: 0 };
+  /** The TTL of the claim that the last look has found, or 0. */
   #claimedSeconds = 0;
-  #isChecking = false;
+  #looking: Promise<void> | undefined;
   #waiting: Promise<void> | undefined;
-  #contendedUntilMs = 0;
+  /** When the client has last read or written the key, and up to which revision it knows the key's changes. */
+  #used = { atMs: 0, revision: Number.POSITIVE_INFINITY };
+  #otherWriterSeenMs = Number.NEGATIVE_INFINITY;
 
   /** `id` is the full key, with one character per byte. */
   constructor(parts: ClientParts, id: string) {
@@ -42,48 +44,68 @@ export class ContendedKey {
     return createHash('sha256').update(this.#id, 'latin1').digest().readBigUInt64BE() >> 1n;
   }
 
-  /** Whether the last check has found a claim that may still exist. */
-  get isClaimed(): boolean {
-    return performance.now() - this.#checked.atMs < 1000 * this.#claimedSeconds;
+  /** Whether the last look has found a claim that may still exist. */
+  get #isClaimed(): boolean {
+    return performance.now() - this.#looked.atMs < 1000 * this.#claimedSeconds;
   }
 
-  noteConflict(): void {
-    this.#contendedUntilMs = performance.now() + contendedMs;
+  /** Records the revision of the response to a write. */
+  noteWrite(revision: number): void {
+    this.#used = { atMs: performance.now(), revision };
   }
 
-  /** Looks for a claim in the background, if that is due. */
-  checkIfDue(options: CallOptions): void {
-    const [nowMs, { atMs, writes }] = [performance.now(), this.#checked];
-    const isOverdue = nowMs - atMs >= quiet.intervalMs && this.writes - writes >= quiet.writes;
-    const isDue = isOverdue || (nowMs < this.#contendedUntilMs && nowMs - atMs >= pollMsMin);
-    if (isDue && !this.#isChecking && this.#waiting === undefined) void this.#check(options);
+  noteRead(modRevision: number): void {
+    const { revision } = this.#used;
+    if (modRevision > revision) this.noteOtherWriter();
+    this.#used = { atMs: performance.now(), revision: Math.max(revision, modRevision) };
   }
 
-  async #check(options: CallOptions): Promise<void> {
-    this.#isChecking = true;
-    const status = this.#parts.caller.call(leaseService.leaseTimeToLive, { ID: this.#leaseId }, identityOf(options));
-    this.#learn(
-      await status.then(
+  noteOtherWriter(): void {
+    this.#otherWriterSeenMs = performance.now();
+  }
+
+  /** Starts to look for a claim, if that is due. */
+  lookIfDue(options: CallOptions): void {
+    const [ageMs, writes] = [performance.now() - this.#looked.atMs, this.writes - this.#looked.writes];
+    // Count to the last use rather than to now, or a client that writes seldom would forget the others in between.
+    const isAlone = this.#used.atMs - this.#otherWriterSeenMs > aloneAfterMs;
+    const isDue = isAlone ? ageMs >= alone.intervalMs && writes >= alone.writes : ageMs >= lookIntervalMsMin;
+    if (isDue && this.#waiting === undefined) void this.#look(options);
+  }
+
+  #look(options: CallOptions): Promise<void> {
+    this.#looking ??= this.#parts.caller
+      .call(leaseService.leaseTimeToLive, { ID: this.#leaseId }, identityOf(options))
+      .then(
         ({ TTL, grantedTTL }) => (TTL < 0 ? 0 : grantedTTL),
         () => 0,
-      ),
-    );
-    this.#isChecking = false;
+      )
+      .then((claimedSeconds) => {
+        this.#looking = undefined;
+        this.#learn(claimedSeconds);
+      });
+    return this.#looking;
   }
 
   #learn(claimedSeconds: number): void {
     this.#claimedSeconds = claimedSeconds;
-    this.#checked = { atMs: performance.now(), writes: this.writes };
-    if (this.isClaimed) this.noteConflict();
+    this.#looked = { atMs: performance.now(), writes: this.writes };
+    if (this.#isClaimed) this.noteOtherWriter();
   }
 
-  /** Waits no longer than one claim lasts, because several in a row look like one. */
-  untilReleased(options: CallOptions): Promise<void> {
+  /** Whether a write must wait for `untilFree`. */
+  get mayBeClaimed(): boolean {
+    return this.#isClaimed || this.#looking !== undefined;
+  }
+
+  /** Waits for a look that is under way, and then no longer than one claim lasts, as several in a row look like one. */
+  untilFree(options: CallOptions): Promise<void> {
     const poll = async () => {
+      await this.#looking;
       const [startMs, waitMsMax] = [performance.now(), 1000 * this.#claimedSeconds];
-      for (let waitedMs = 0; this.isClaimed && waitedMs < waitMsMax; waitedMs = performance.now() - startMs) {
-        await sleep(Math.max(pollMsMin, waitedMs / 3), undefined, { ref: false });
-        await this.#check(options);
+      for (let waitedMs = 0; this.#isClaimed && waitedMs < waitMsMax; waitedMs = performance.now() - startMs) {
+        await sleep(Math.max(lookIntervalMsMin, waitedMs / 3), undefined, { ref: false });
+        await this.#look(options);
       }
     };
     this.#waiting ??= poll().finally(() => {

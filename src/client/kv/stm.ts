@@ -79,7 +79,8 @@ export class Stm {
   }
 
   #getAll(refs: readonly AnyRef[], options: FilterOptions) {
-    const { parts, deadline } = this.#attempt;
+    const { parts, deadline, contender } = this.#attempt;
+    for (const { id } of refs) contender.beforeRead(id);
     const gets = refs.map((ref) => ref.get(options));
     return new Txn<typeof gets, []>(parts, [], gets, []).commit(deadline.remaining());
   }

@@ -87,6 +87,8 @@ export function counter(etcd: Namespace, name: string, unexpected: object = {}):
           input,
           needsPath: true,
           async plan(inputs, attempt) {
+            // Many calls share a counter. Only its read and the write take turns, so their other reads still overlap.
+            await attempt.contender.takeTurn(ref.id);
             const old = await attempt.read(ref);
             let value = valueIn(old);
             const results = inputs.map((each) => {

@@ -36,6 +36,8 @@ export class Applications {
   readonly random: Random;
   isEnding = false;
   steps = 0;
+  /** Postpones the first fault, for a workload that needs more time in a healthy cluster. */
+  faultDelayMs = 0;
   readonly #finalChecks: { readonly property: Property; readonly problem: () => string | false }[] = [];
 
   constructor(

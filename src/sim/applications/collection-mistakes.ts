@@ -1,5 +1,6 @@
 /** Bugs to plant in counters, rate limiters and indexed collections. */
 import { Attempt } from '../../client/commit/attempt.js';
+import { ContendedKey } from '../../client/commit/claims.js';
 import { Contender } from '../../client/commit/contender.js';
 import { Collection } from '../../client/index.js';
 import { Entries } from '../../client/indexes/entries.js';
@@ -39,6 +40,11 @@ export const collectionMistakes: Readonly<Record<string, Mistake>> = {
     breaks: 'fairness',
     workload: 'distantWriters',
     plant: (runtime) => runtime.replace(Contender.prototype, { async yieldToClaims() {} }),
+  },
+  'a writer notices others only by its conflicts': {
+    breaks: 'fairness',
+    workload: 'slowFleets',
+    plant: (runtime) => runtime.replace(ContendedKey.prototype, { noteRead() {} }),
   },
   'a rate limiter takes one token whatever the cost': {
     breaks: 'rateLimiter',

@@ -14,6 +14,7 @@ import { Item } from '../../recipes/queue/item.js';
 import { QueueLayout } from '../../recipes/queue/layout.js';
 import { QueueMonitor } from '../../recipes/queue/monitor.js';
 import { Producer } from '../../recipes/queue/producer.js';
+import { QueueWorker } from '../../recipes/queue/queue-worker.js';
 import { Worker } from '../../recipes/queue/worker.js';
 import { WorkerLease } from '../../recipes/queue/worker-lease.js';
 import { firstDetectingSeed } from '../faults/detection.js';
@@ -35,7 +36,8 @@ const { put: stmPut } = Stm.prototype;
 const { commit } = Txn.prototype;
 const { isAbsent, settle } = QueueLayout.prototype;
 const { counts } = QueueMonitor.prototype;
-const { get } = Finder.prototype;
+const { cancel, get } = Finder.prototype;
+const { emit } = QueueWorker.prototype;
 const { isFree } = IdRecords.prototype;
 const { operation } = Producer.prototype;
 
@@ -231,6 +233,26 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
         async get(...args: Parameters<typeof get>) {
           const found = await get.apply(this, args);
           return found?.state === 'delayed' && found.attempts > 0 ? undefined : found;
+        },
+      }),
+  },
+  'a worker does not report the last attempt of an item': {
+    breaks: 'jobReports',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(QueueWorker.prototype, {
+        emit(...event: Parameters<typeof emit>) {
+          return (event[0] === 'attemptFailed' && Reflect.get(Object(event[1]), 'isFinal')) || emit.apply(this, event);
+        },
+      }),
+  },
+  'a cancellation reports success for an item that runs or has failed': {
+    breaks: 'jobCanceling',
+    workload: 'jobs',
+    plant: (runtime) =>
+      runtime.replace(Finder.prototype, {
+        async cancel(...args: Parameters<typeof cancel>) {
+          return (await cancel.apply(this, args)) || (await this.get(...args)) !== undefined;
         },
       }),
   },

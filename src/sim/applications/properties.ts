@@ -55,7 +55,8 @@ export const properties = {
   indexLookup: 'a look-up returns exactly the records that had its value at one revision during the call',
   oneTransaction:
     "an indexed record, a job and a count change in one revision, as reported, and only the caller's conditions decide",
-  fairness: 'in a healthy cluster, a distant client rewrites a key within 2.5 s, however busy a near one keeps it',
+  fairness:
+    'in a healthy cluster, a distant client rewrites a key within 2.5 s, however busy one or many near ones keep it',
   progress: 'every wait ends within 60 s of the last fault',
 } as const;
 

@@ -151,7 +151,7 @@ class RandomRun {
 
   async injectFaults(): Promise<void> {
     const random = this.#random;
-    await sleep(2000 + random.below(3000));
+    await sleep(this.applications.faultDelayMs + 2000 + random.below(3000));
     if (this.#conditions.kind === 'slow') await this.#slowResponses();
     else if (this.#conditions.kind === 'single') {
       await this.#failMember(random.pick([3000, 12_000, 18_000]));

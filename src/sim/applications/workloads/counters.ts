@@ -1,7 +1,14 @@
 /** Workloads of counters and rate limiters. Each step makes several calls at once, so that they form batches. */
 import type { Etcd, Limits } from '../../../client/index.js';
 import { counter, rateLimiter } from '../../../recipes/index.js';
-import { findMisreport, type Outcome, outcomeOf, type Workload } from '../applications.js';
+import {
+  type Application,
+  type Applications,
+  findMisreport,
+  type Outcome,
+  outcomeOf,
+  type Workload,
+} from '../applications.js';
 import { Program, sleep } from '../runtime.js';
 
 /** Each call adds its own power of 4, so the digits of a counter tell how often each call took effect. */
@@ -73,18 +80,17 @@ const increments: readonly ((etcd: Etcd, limits: Limits) => Promise<unknown>)[] 
   },
 ];
 
-/** A near client writes so often that no read of a distant one is still true when its write arrives. */
-export const distantWriters: Workload = (run) => {
-  const { deployment, conditions, random } = run;
-  const distant = { ...deployment.client(), program: new Program(deployment.runtime) };
-  for (const path of distant.paths.values()) path.roundTripMs = 80;
-  run.start(run.all[0], async (etcd) => {
-    const increment = random.pick(increments);
-    // Go on into the first fault. A whole run would take too many requests.
-    for (const endMs = run.nowMs + 8000; run.nowMs < endMs; await sleep(30)) await outcomeOf(increment(etcd, {}));
-  });
-  run.start(distant, async (etcd) => {
-    for (await sleep(200); !run.isEnding; await sleep(conditions.faults === 0 ? 0 : 1000)) {
+function connectAt({ deployment }: Applications, roundTripMs: number): Application {
+  const client = deployment.client();
+  for (const path of client.paths.values()) path.roundTripMs = roundTripMs;
+  return { ...client, program: new Program(deployment.runtime) };
+}
+
+/** Checks that each call of a distant client is served in time, and that no call of any client is lost. */
+function writeFromAfar(run: Applications, times: { roundTripMs: number; startMs: number; pauseMs: number }): void {
+  const { conditions, random } = run;
+  run.start(connectAt(run, times.roundTripMs), async (etcd) => {
+    for (await sleep(times.startMs); !run.isEnding; await sleep(conditions.faults === 0 ? times.pauseMs : 1000)) {
       const call = outcomeOf(random.pick(increments)(etcd, {}));
       const isServed = (await Promise.race([call, sleep(2500)])) === 'applied';
       run.check('fairness', isServed || conditions.faults > 0, 'its call has not succeeded');
@@ -92,4 +98,34 @@ export const distantWriters: Workload = (run) => {
     }
   });
   run.eventually('counter', () => run.changes(hot).some(({ value }, at) => value !== `${at + 1}`) && 'one was lost');
+}
+
+/** A near client writes so often that no read of a distant one is still true when its write arrives. */
+export const distantWriters: Workload = (run) => {
+  run.start(run.all[0], async (etcd) => {
+    const increment = run.random.pick(increments);
+    // Go on into the first fault. A whole run would take too many requests.
+    for (const endMs = run.nowMs + 8000; run.nowMs < endMs; await sleep(30)) await outcomeOf(increment(etcd, {}));
+  });
+  writeFromAfar(run, { roundTripMs: 80, startMs: 200, pauseMs: 0 });
+};
+
+/** Many near clients keep a key as busy, although each of them writes seldom, and hardly ever has a conflict. */
+export const slowFleets: Workload = (run) => {
+  const { random, conditions } = run;
+  const [size, everyMs] = random.pick([
+    [32, 1000],
+    [64, 2000],
+  ] as const);
+  // A client learns in its second call that it shares the key.
+  const startMs = 2 * everyMs;
+  run.faultDelayMs = startMs + 3000;
+  for (let count = 0; count < size; count++)
+    run.start(connectAt(run, 0), async (etcd) => {
+      const increment = random.pick(increments);
+      for (await sleep(random.below(everyMs)); conditions.faults === 0; await sleep(everyMs - random.below(200)))
+        await outcomeOf(increment(etcd, {}));
+      await etcd.close();
+    });
+  writeFromAfar(run, { roundTripMs: random.pick([150, 200]), startMs, pauseMs: 1500 });
 };

@@ -6,7 +6,6 @@ import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
 import { connect, type Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
-import { duplexPair } from 'node:stream';
 import { type TestContext, test } from 'node:test';
 import { connect as connectTls } from 'node:tls';
 import { buffered } from '../http/exchange.js';
@@ -108,20 +107,14 @@ test('a fast reader over TLS does not keep the thread until it has a large respo
   ok(sentBytes === 8 << 20 && mostAtOnce < 512 << 10, `${mostAtOnce} bytes in one turn`);
 });
 
-test('handshakes whose last messages arrive together end a few at a time', async (t) => {
-  const { sockets, listener } = await start(t, 'https', 60);
-  const answers: Promise<() => unknown>[] = [];
-  // Each client sends its ClientHello, and then reads nothing until all have their answers.
-  for (const socket of sockets) {
-    const [inner, outer] = duplexPair();
-    outer.pipe(socket);
-    answers.push(once(socket, 'readable').then(() => () => socket.pipe(outer)));
-    connectTls({ ...trusting, socket: inner, servername: 'localhost' }).on('error', () => {});
+test('a handshake that has started ends without waiting for the starts of a crowd', async (t) => {
+  const { sockets, listener } = await start(t, 'https', 200);
+  const clients = sockets.map((socket) => connectTls({ ...trusting, socket, servername: 'localhost' }));
+  let [answered, underWayMax] = [0, 0];
+  for (const client of clients) client.on('error', () => {}).once('secureConnect', () => answered++);
+  while (listener.unfinishedHandshakes > 0) {
+    await new Promise(setImmediate);
+    underWayMax = Math.max(underWayMax, answered - (sockets.length - listener.unfinishedHandshakes));
   }
-  for (const read of await Promise.all(answers)) read();
-  const ended = async () => {
-    while (listener.unfinishedHandshakes > 0) await new Promise(setImmediate);
-  };
-  const mostAtOnce = await largestStep(() => -listener.unfinishedHandshakes, ended());
-  ok(mostAtOnce <= 30, `${mostAtOnce} handshakes ended in one turn`);
+  ok(underWayMax <= 60, `${underWayMax} answered handshakes were waiting to end`);
 });

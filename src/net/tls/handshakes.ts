@@ -1,7 +1,8 @@
 /**
  * TLS handshakes of one listen URL. Connections that succeed are handed to the listener.
  *
- * Each handshake has its own timeout, so one that stalls or fails does not delay other clients.
+ * Each handshake has its own timeout, so one that stalls or fails does not delay other clients. Only its start
+ * waits for the pacer, because Node's timeout runs from then on.
  *
  * Node gets a connection only once its first bytes are here. It then reads through buffers of at most 16 KiB. Otherwise
  * it would allocate 64 KiB or twice that, and keep them until the connection closes.
@@ -16,7 +17,6 @@ import { connectionInfoOf, setCommonName } from '../socket-info.js';
 import { Turn } from '../turn.js';
 import { checkRemoteAddress } from './certificate-hosts.js';
 import { allowListOf, type CertificateRules, checkChain, Revocations, type VerifyResult } from './certificate-rules.js';
-import { PacedHandshakes } from './paced-handshakes.js';
 import { presentedChains } from './presented-chain.js';
 import { reloadingContext, type TlsContext } from './secure-context.js';
 import { forgetSecret, rawSocketOf, recordSecret, sendAlert } from './tls-alert.js';
@@ -52,6 +52,9 @@ export interface HandshakeOptions {
   readonly kind?: InputKind;
 }
 
+/** What a start counts as. It cannot be measured, because Node handles the ClientHello in the next tick. */
+const startMs = 0.5;
+
 export class Handshakes {
   readonly #server: Server;
   readonly #events: HandshakeEvents;
@@ -65,12 +68,14 @@ export class Handshakes {
   readonly #usesCommonName: boolean;
   /** All connections whose handshake has not ended, including those that wait for its start. */
   readonly #inProgress = new Set<Socket>();
-  readonly #pacing: PacedHandshakes;
+  readonly #pacer: InputPacer;
+  readonly #kind: InputKind;
 
   /** Throws if the settings contradict each other, if a file cannot be read, or if this Node cannot serve TLS. */
   constructor(tls: TlsSettings, options: HandshakeOptions, events: HandshakeEvents) {
     const { timeoutMs, checksAddresses, pacer = pacerOf(new Turn()), kind = 'handshake' } = options;
-    this.#pacing = new PacedHandshakes(pacer, kind, (socket) => this.#start(socket));
+    this.#pacer = pacer;
+    this.#kind = kind;
     this.#events = events;
     this.#timeoutMs = timeoutMs;
     const { cert, key, clientCert, clientKey, crl, ca } = tls;
@@ -96,11 +101,7 @@ export class Handshakes {
     });
     requirePrivateInterfaces(this.#server);
     this.#server.on('secureConnection', (socket) => void this.#onSecureConnection(socket));
-    this.#server.on('keylog', (line, socket) => {
-      // This is the sign of a step before the last one, such as a ClientHello that arrived in parts.
-      this.#pacing.stepped();
-      if (requestCert) recordSecret(socket, 'server', line);
-    });
+    if (requestCert) this.#server.on('keylog', (line, socket) => recordSecret(socket, 'server', line));
     this.#server.on('tlsClientError', (error, socket) => this.#onClientError(error, socket));
   }
 
@@ -122,7 +123,11 @@ export class Handshakes {
       if (socket.readableLength === 0) return void socket.destroy();
       clearTimeout(timer);
       socket.off('close', onClose);
-      this.#pacing.begin(socket);
+      const serve = () => {
+        this.#start(socket);
+        return startMs;
+      };
+      this.#pacer.enqueue(this.#kind, { serve });
     });
   }
 
@@ -139,7 +144,6 @@ export class Handshakes {
    */
   async #onSecureConnection(socket: TLSSocket): Promise<void> {
     const raw = rawSocketOf(socket);
-    this.#pacing.ended(raw);
     const onDisconnect = () => {
       this.#inProgress.delete(raw);
       socket.destroy();
@@ -172,7 +176,6 @@ export class Handshakes {
   }
 
   #onClientError(error: TlsError, socket: TLSSocket): void {
-    this.#pacing.ended(rawSocketOf(socket));
     if (!this.#inProgress.delete(rawSocketOf(socket))) return;
     this.#reject(socket, { error: tlsErrorText(error) });
   }

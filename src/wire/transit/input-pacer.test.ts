@@ -109,7 +109,7 @@ test('any input is handled in order and in full, in turns of bounded length', ()
         if (random.oneIn(3)) client.sentBytes += random.below(random.pick([100, 5000, 300_000]));
       const queueMs = Math.min(Math.max(sliceMs, otherMs / 2 + sliceMs), sliceMsMax);
       const inputMs = loop.turn(otherMs);
-      ok(inputMs <= sliceMs + 3 * queueMs + 8 * costMsOf(readBytesMax), `a turn took ${inputMs} ms`);
+      ok(inputMs <= sliceMs + 4 * queueMs + 8 * costMsOf(readBytesMax), `a turn took ${inputMs} ms`);
     }
     equal(loop.budget.usedBytes, 0);
   }));
@@ -136,6 +136,19 @@ test('a burst stays in the kernel, and small calls and a busy connection with re
     loop.turn();
     ok([...small, ...renewing].every(({ isDone }) => isDone));
     ok(crowd.every(({ readBytes, handledBytes }) => readBytes - handledBytes <= smallInputBytes));
+  }
+  ok(crowd.filter(({ input }) => input.isWaiting).length > 2000);
+});
+
+test('a renewal passes the uploads of other connections that renew leases', () => {
+  const loop = new Loop();
+  const [crowd, idle] = [loop.connect(3000), loop.connect(1)];
+  for (const { account } of loop.clients) account.renewsLeases = true;
+  send(crowd, 170_000);
+  for (let turn = 0; turn < 20; turn++) {
+    send(idle, 20);
+    loop.turn();
+    ok(idle.every(({ isDone }) => isDone));
   }
   ok(crowd.filter(({ input }) => input.isWaiting).length > 2000);
 });

@@ -2,12 +2,13 @@
  * Bounds the input that one turn handles, over all client connections. Its contract:
  *
  * 1. Input is handled as it arrives, for one slice of time in each turn. Later input waits.
- * 2. It waits in one of five queues: for connections that renew leases, for small input, for large input, for the
- *    handshakes of new connections, and for sockets that can take more output. Nothing passes its own queue.
- * 3. After the sockets have been polled, each queue is served for one slice, in that order. One entry always is.
+ * 2. It waits in one of six queues: for small input, for large input, for the starts of handshakes, and for sockets that
+ *    can take more output. Connections that renew leases have two of their own: for small input, and for all else.
+ *    Nothing passes its own queue.
+ * 3. After the sockets have been polled, each queue is served for one slice. One entry always is.
  * 4. While other work makes the turns long, these slices grow with it, up to a limit, so that input keeps its share.
  *
- * So a turn's input takes a few slices, and a renewal never waits for uploads. Peers do not pass through here.
+ * So a turn's input takes a few slices, and a renewal never waits for others' uploads. Peers do not pass through here.
  */
 
 export const sliceMs = 5;
@@ -15,7 +16,7 @@ export const sliceMsMax = 25;
 /** What it counts as to let a socket be read again. The next turn pays for that read. */
 export const resumeMs = 0.1;
 
-export type InputKind = 'renewing' | 'small' | 'large' | 'handshake' | 'output';
+export type InputKind = 'renewing' | 'renewingBulk' | 'small' | 'large' | 'handshake' | 'output';
 
 export interface WaitingInput {
   /** Handles what has waited. Returns the least time that it must count as, if some of its work is done later. */
@@ -35,6 +36,7 @@ export class InputPacer {
   readonly #queues: Readonly<Record<InputKind, Set<WaitingInput>>> = {
     renewing: new Set(),
     small: new Set(),
+    renewingBulk: new Set(),
     large: new Set(),
     handshake: new Set(),
     output: new Set(),
@@ -52,14 +54,6 @@ export class InputPacer {
   /** Whether input that has just arrived may be handled now. */
   admits(kind: InputKind): boolean {
     return this.#elapsedMs() < sliceMs && !(this.#isScheduled && this.#queues[kind].size > 0);
-  }
-
-  /**
-   * Whether the handshakes that are under way may go on. They have a second slice, because they cannot be asked before
-   * each step, and busy connections would otherwise leave them only one step in each turn.
-   */
-  get hasTimeForHandshakes(): boolean {
-    return this.#elapsedMs() < 2 * sliceMs;
   }
 
   #elapsedMs(): number {

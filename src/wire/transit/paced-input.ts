@@ -52,7 +52,7 @@ export class PacedInput<Chunk extends { readonly length: number }> implements Wa
    */
   drained(write: () => void): void {
     if (this.#isOutputWaiting) return;
-    const kind = this.#account.renewsLeases ? 'renewing' : 'output';
+    const kind = this.#account.renewsLeases ? 'renewingBulk' : 'output';
     if (this.#pacer.admits(kind)) return write();
     this.#isOutputWaiting = true;
     const serve = (): undefined => {
@@ -66,7 +66,8 @@ export class PacedInput<Chunk extends { readonly length: number }> implements Wa
   received(chunk: Chunk): void {
     const bytes = this.#heldBytes + chunk.length;
     const isLarge = bytes >= smallInputBytes || this.#isStopped;
-    const kind = this.#account.renewsLeases ? 'renewing' : isLarge ? 'large' : 'small';
+    const { renewsLeases } = this.#account;
+    const kind = isLarge ? (renewsLeases ? 'renewingBulk' : 'large') : renewsLeases ? 'renewing' : 'small';
     if (this.#waitsAs === undefined && this.#pacer.admits(kind)) return this.#source.handle(chunk, true);
     // A TLS read cannot be kept small. Without memory to hold it, it makes this turn longer, but is the socket's last.
     const mayHold = bytes <= smallInputBytes || !this.#account.budget.isTight;

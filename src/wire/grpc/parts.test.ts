@@ -1,6 +1,6 @@
 // Proves: a client that accepts large messages in parts gets every byte once and in order, and buffers none of them.
 // No DATA frame has bytes of two messages.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
@@ -150,6 +150,23 @@ test('a stream that ends in the middle of a message is an error', () => {
   equal(taker.status, `${grpcCode.internal} unexpected EOF`);
   deepEqual(taker.messages, []);
   ok(taker.partsTaken > 0);
+});
+
+test('a server stream that fails in the middle of a message is reset, so that its client may retry', () => {
+  const calls: Call[] = [];
+  const method: Method = { kind: 'serverStream', message: (call) => void calls.push(call) };
+  const [pipe, taker] = [new Pipe(createGrpcServer(new Map([[path, method]]))), new Taker()];
+  const call = pipe.client.open(head, taker);
+  call.send(filled(1));
+  call.halfClose();
+  pipe.settle();
+  const serverCall = calls[0] as Call;
+  serverCall.beginMessage(1000);
+  serverCall.sendPart(filled(600));
+  pipe.settle();
+  serverCall.fail(grpcCode.unavailable, 'no leader');
+  pipe.settle();
+  match(taker.status, /^14 .*REFUSED_STREAM/);
 });
 
 test('large messages that must wait take turns with the same memory, and their sender may reuse its own', () => {

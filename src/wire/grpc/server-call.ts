@@ -207,8 +207,8 @@ export class ServerCall extends MessageStream implements Call, CallTransport {
 
   fail(code: GrpcCode, text: string): void {
     if (this.ended) return;
-    // Clients would report a status in the middle of a watch response as "unexpected EOF". After a reset they resume.
-    if (this.unsentPartBytes > 0 && this.method?.kind === 'bidi') return this.refuseStream();
+    // Clients would report a status in the middle of a stream's message as "unexpected EOF". After a reset they retry.
+    if (this.unsentPartBytes > 0 && (this.method?.kind ?? 'unary') !== 'unary') return this.refuseStream();
     if (this.method?.kind === 'unary') this.connection.deps.slow?.reportEnd(this, noBytes, 0, 0, text);
     this.connection.ended(this, code, text);
     this.sendStatus(code, text);

@@ -43,7 +43,7 @@ export const filters = ['minModRevision', 'maxModRevision', 'minCreateRevision',
 
 /** For writes and deletions, which would seem to be scheduled or limited as a queue's items are. */
 export const notForWrites: Rejections = {
-  'it takes effect at once, so use a queue': ['delayMs'],
+  'use a queue': ['delayMs'],
   "did you mean 'timeoutMs'?": ['timeLimitMs'],
 };
 

@@ -53,14 +53,9 @@ export function errorText(cause: unknown): string {
   const reason = errnoTexts[code];
   if (reason === undefined || syscall === undefined) return cause.message;
   if (syscall === 'uv_cwd') return 'the working directory has been deleted: change to another directory';
-  if (syscall === 'listen') {
-    if (port === undefined || port < 0) return `listen unix ${address ?? ''}: bind: ${reason}`;
-    const host = address?.includes(':') ? `[${address}]` : address;
-    return `listen tcp ${host}:${port}: bind: ${reason}`;
-  }
-  if (syscall === 'connect') {
-    if (port === undefined) return `dial unix ${address ?? ''}: connect: ${reason}`;
-    return `dial tcp ${address?.includes(':') ? `[${address}]` : address}:${port}: connect: ${reason}`;
-  }
+  const tcp = `tcp ${address?.includes(':') ? `[${address}]` : address}:${port}`;
+  const socket = port === undefined || port < 0 ? `unix ${address ?? ''}` : tcp;
+  if (syscall === 'listen') return `listen ${socket}: bind: ${reason}`;
+  if (syscall === 'connect') return `dial ${socket}: connect: ${reason}`;
   return `${goSyscallName(syscall, code)}${path === undefined ? '' : ` ${path}`}: ${reason}`;
 }

@@ -39,8 +39,7 @@ export interface ConnectOptions
  */
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);
-  if (options.dns && typeof options.dns.resolveSrv !== 'function')
-    throw new TypeError('dns must be a Resolver of node:dns/promises');
+  if (options.dns && typeof options.dns.resolveSrv !== 'function') throw new TypeError('dns must be a Resolver');
   const credentials = auth === undefined ? {} : credentialsOf(auth);
   const source = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
   if (source === endpoints) checkSrvOptions(source);

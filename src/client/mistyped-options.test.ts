@@ -41,7 +41,7 @@ test('a deletion or a write rejects the options that would seem to narrow, guard
   for (const name of ['after', 'except', 'filter', 'limit', 'maxModRevision']) {
     const options = untyped({ [name]: 1 });
     await rejects(etcd.delete(all, options), /deletes the whole range/);
-    await rejects(etcd.txn().then(etcd.at(all).delete()).commit(options), /deletes the whole range/);
+    await rejects(etcd.txn().then(etcd.at(all).delete()).commit(options), /a transaction has no option/);
   }
   for (const name of ['maxModRevision', 'delayMs', 'timeLimitMs']) {
     const [options, rejection] = [untyped({ [name]: 1 }), new RegExp(`has no option '${name}'`)];

@@ -17,8 +17,8 @@ import type { TurnMemory } from './turn-memory.js';
 /** Receives each chunk of a connection. The memory may be reused after the call. */
 export type OnChunk = (chunk: Buffer) => void;
 
-const sharedReadBuffer = Buffer.alloc(65_536);
-const smallReadBuffer = sharedReadBuffer.subarray(0, smallInputBytes);
+const sharedReadBuffer = /* @__PURE__ */ Buffer.alloc(65_536);
+const smallReadBuffer = /* @__PURE__ */ sharedReadBuffer.subarray(0, smallInputBytes);
 /** The chunk callback of each socket. */
 const readers = new WeakMap<Duplex, { onChunk?: OnChunk }>();
 const descriptors = new WeakMap<Duplex, number>();

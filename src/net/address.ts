@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { canonicalHost, isWildcard, joinHostPort } from '../base/addresses/ip.js';
 import { urlAddress } from '../base/addresses/urls.js';
 import { LookupError } from './dns/queries.js';
-import { asciiName, resolver } from './dns/resolver.js';
+import { addressOf, asciiName, resolver } from './dns/resolver.js';
 
 export interface NetAddress {
   /** A name, or an address as Go prints it. For a listener, `0.0.0.0`, `::` and none all mean every address. */
@@ -43,7 +43,7 @@ export const addressKey = (address: NetAddress): string =>
 export async function resolveAddress(address: NetAddress): Promise<NetAddress> {
   if (address.path !== '' || address.host === '') return address;
   try {
-    return { ...address, host: await resolver().addressOf(address.host) };
+    return { ...address, host: await addressOf(resolver(), address.host) };
   } catch (error) {
     throw new ListenError(address, error instanceof Error ? error : new Error(String(error)));
   }

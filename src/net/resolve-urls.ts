@@ -8,7 +8,7 @@ import type { Logger } from '../base/logger.js';
 import { type Parsed, parsed, parseFailure, printDuration, quote } from '../base/text/go-text.js';
 import type { Resolve } from '../cluster/same-urls.js';
 import { LookupError } from './dns/queries.js';
-import { resolver } from './dns/resolver.js';
+import { addressOf as findAddress, resolver } from './dns/resolver.js';
 
 const retryMsDefault = 1000;
 const waitMsMax = 30_000;
@@ -83,7 +83,7 @@ async function addressOf(
   url: string,
   host: string,
   { untilMs, signal }: { readonly untilMs: number; readonly signal: AbortSignal },
-  { log, retryMs = retryMsDefault, find = (name) => resolver().addressOf(name, signal) }: ResolverOptions,
+  { log, retryMs = retryMsDefault, find = (name) => findAddress(resolver(), name, signal) }: ResolverOptions,
 ): Promise<Parsed<string>> {
   for (;;) {
     try {

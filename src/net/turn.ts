@@ -4,7 +4,7 @@
  * A turn first collects all socket and disk events. Then the `onEnd` callbacks run, in which the member submits its
  * batch. Finally, each connection with output is flushed once.
  */
-import { TurnMemory } from './turn-memory.js';
+import type { TurnMemory } from './turn-memory.js';
 
 export interface Flushable {
   flush(): void;
@@ -12,7 +12,8 @@ export interface Flushable {
 
 export class Turn {
   /** Scratch memory for the connections' output in this turn. */
-  readonly memory = new TurnMemory();
+  // The first HTTP/1 connection creates it, so that the client's bundle does without.
+  memory: TurnMemory | undefined = undefined;
   #dirty: Flushable[] = [];
   #scheduled: NodeJS.Immediate | undefined;
   /** True while the turn is ending. Output produced meanwhile is still written in this turn. */
@@ -55,6 +56,6 @@ export class Turn {
     this.#dirty = [];
     for (const connection of dirty) connection.flush();
     // Flushing may have produced new output, which still uses the arena.
-    if (this.#dirty.length === 0) this.memory.rewind();
+    if (this.#dirty.length === 0) this.memory?.rewind();
   };
 }

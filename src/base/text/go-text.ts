@@ -26,7 +26,7 @@ const unitNs: Readonly<Record<string, number>> = {
   m: 60e9,
   h: 3600e9,
 };
-const durationNsMax = 2 ** 63;
+const durationNsMax = 0x8000_0000_0000_0000;
 const nsPerMs = 1e6;
 
 /** Like `time.ParseDuration(text)`, in milliseconds. Returns undefined if Go rejects the text. */

@@ -14,7 +14,8 @@ import { disposalMsMax } from '../lease/lease.js';
 import type { ClientParts } from '../parts.js';
 
 /** The only writer of a key looks for a claim only after this time, and after this many writes. */
-const alone = { intervalMs: 1000, writes: 4 };
+const aloneLookMs = 1000;
+const aloneLookWrites = 4;
 /** A client is the only writer once it has used the key for this long without a sign of another. */
 const aloneAfterMs = 3000;
 const lookIntervalMsMin = 20;
@@ -25,13 +26,16 @@ export class ContendedKey {
   writes = 0;
   readonly #parts: ClientParts;
   readonly #id: string;
-  #looked = { atMs: performance.now(), writes: 0 };
+  #lookedMs = performance.now();
+  #writesAtLook = 0;
   /** The TTL of the claim that the last look has found, or 0. */
   #claimedSeconds = 0;
   #looking: Promise<void> | undefined;
   #waiting: Promise<void> | undefined;
-  /** When the client has last read or written the key, and up to which revision it knows the key's changes. */
-  #used = { atMs: 0, revision: Number.POSITIVE_INFINITY };
+  /** When the client has last read the key. */
+  #usedMs = 0;
+  /** Up to which revision it knows the key's changes. */
+  #revision = Number.POSITIVE_INFINITY;
   #otherWriterSeenMs = Number.NEGATIVE_INFINITY;
 
   /** `id` is the full key, with one character per byte. */
@@ -46,30 +50,26 @@ export class ContendedKey {
 
   /** Whether the last look has found a claim that may still exist. */
   get #isClaimed(): boolean {
-    return performance.now() - this.#looked.atMs < 1000 * this.#claimedSeconds;
+    return performance.now() - this.#lookedMs < 1000 * this.#claimedSeconds;
   }
 
   /** Records the revision of the response to a write. */
   noteWrite(revision: number): void {
-    this.#used = { atMs: performance.now(), revision };
+    this.#revision = revision;
   }
 
-  noteRead(modRevision: number): void {
-    const { revision } = this.#used;
-    if (modRevision > revision) this.noteOtherWriter();
-    this.#used = { atMs: performance.now(), revision: Math.max(revision, modRevision) };
-  }
-
-  noteOtherWriter(): void {
-    this.#otherWriterSeenMs = performance.now();
+  noteRead(modRevision: number, isConflict: boolean): void {
+    this.#usedMs = performance.now();
+    if (isConflict || modRevision > this.#revision) this.#otherWriterSeenMs = this.#usedMs;
+    this.#revision = Math.max(this.#revision, modRevision);
   }
 
   /** Starts to look for a claim, if that is due. */
   lookIfDue(options: CallOptions): void {
-    const [ageMs, writes] = [performance.now() - this.#looked.atMs, this.writes - this.#looked.writes];
+    const [ageMs, writes] = [performance.now() - this.#lookedMs, this.writes - this.#writesAtLook];
     // Count to the last use rather than to now, or a client that writes seldom would forget the others in between.
-    const isAlone = this.#used.atMs - this.#otherWriterSeenMs > aloneAfterMs;
-    const isDue = isAlone ? ageMs >= alone.intervalMs && writes >= alone.writes : ageMs >= lookIntervalMsMin;
+    const isAlone = this.#usedMs - this.#otherWriterSeenMs > aloneAfterMs;
+    const isDue = isAlone ? ageMs >= aloneLookMs && writes >= aloneLookWrites : ageMs >= lookIntervalMsMin;
     if (isDue && this.#waiting === undefined) void this.#look(options);
   }
 
@@ -89,17 +89,14 @@ export class ContendedKey {
 
   #learn(claimedSeconds: number): void {
     this.#claimedSeconds = claimedSeconds;
-    this.#looked = { atMs: performance.now(), writes: this.writes };
-    if (this.#isClaimed) this.noteOtherWriter();
-  }
-
-  /** Whether a write must wait for `untilFree`. */
-  get mayBeClaimed(): boolean {
-    return this.#isClaimed || this.#looking !== undefined;
+    this.#lookedMs = performance.now();
+    this.#writesAtLook = this.writes;
+    if (this.#isClaimed) this.#otherWriterSeenMs = this.#lookedMs;
   }
 
   /** Waits for a look that is under way, and then no longer than one claim lasts, as several in a row look like one. */
-  untilFree(options: CallOptions): Promise<void> {
+  untilFree(options: CallOptions): Promise<void> | undefined {
+    if (!(this.#isClaimed || this.#looking)) return undefined;
     const poll = async () => {
       await this.#looking;
       const [startMs, waitMsMax] = [performance.now(), 1000 * this.#claimedSeconds];

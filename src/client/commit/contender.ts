@@ -70,12 +70,10 @@ export class Contender implements Disposable {
 
   /** Records a key whose change would fail the attempt. */
   observe(id: string, modRevision: number): void {
-    if ((this.#revisions.get(id) ?? modRevision) !== modRevision) {
-      this.#contested.add(id);
-      this.#knownKey(id)?.noteOtherWriter();
-    }
+    const hasChanged = (this.#revisions.get(id) ?? modRevision) !== modRevision;
+    if (hasChanged) this.#contested.add(id);
     this.#revisions.set(id, modRevision);
-    this.#knownKey(id)?.noteRead(modRevision);
+    this.#knownKey(id)?.noteRead(modRevision, hasChanged);
   }
 
   afterWrite(written: readonly string[], revision: number): void {
@@ -115,7 +113,7 @@ export class Contender implements Disposable {
     this.#hasYielded = true;
     const keys = written.filter((id) => this.#revisions.has(id)).map((id) => this.#key(id));
     for (const key of keys) key.writes++;
-    const claims = keys.filter((key) => key.mayBeClaimed).map((key) => key.untilFree(this.#deadline.shared));
+    const claims = keys.flatMap((key) => key.untilFree(this.#deadline.shared) ?? []);
     if (claims.length === 0) return;
     const { signal, timeoutMs } = this.#deadline.remaining();
     let timer: ReturnType<typeof setTimeout> | undefined;

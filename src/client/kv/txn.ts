@@ -189,17 +189,16 @@ function rejectMisplacedOptions(
   request: Init<RequestOp>,
   options: CallOptions & PutOptions & TtlOptions & ReadOptions,
 ) {
-  const rejectIfLacked = (name: keyof typeof options, lacks: (operation: Init<RequestOp>) => boolean | undefined) => {
-    if (options[name] && operationsOf({ success: [request] }).some(lacks))
+  const rejectIfLacked = (name: string, lacks: (operation: Init<RequestOp>) => boolean | undefined) => {
+    if (Reflect.get(options, name) && operationsOf({ success: [request] }).some(lacks))
       throw new TypeError(`a transaction has no option '${name}': pass it to each operation`);
   };
   for (const name of ['ttlSeconds', 'lease', 'ignoreLease'] as const) rejectIfLacked(name, lacksLease);
   rejectIfLacked('ignoreValue', ({ requestPut }) => requestPut && !requestPut.ignoreValue);
   rejectIfLacked('previous', ({ requestPut, requestDeleteRange: write = requestPut }) => write && !write.prevKv);
   rejectIfLacked('revision', ({ requestRange }) => requestRange?.revision === undefined);
-  const selection = selections.find((name) => Reflect.get(options, name) !== undefined);
-  if (selection && operationsOf({ success: [request] }).some((it) => it.requestDeleteRange?.rangeEnd?.length))
-    throw new TypeError(`a transaction has no option '${selection}': it deletes the whole range`);
+  for (const name of selections)
+    rejectIfLacked(name, ({ requestDeleteRange }) => Boolean(requestDeleteRange?.rangeEnd?.length));
 }
 
 function lacksLease({ requestPut }: Init<RequestOp>): boolean {

@@ -4,7 +4,8 @@ import { type TestContext, test } from 'node:test';
 import { type NameRecords, NameServer } from '../fixtures/name-server.js';
 import { checkRemoteAddress } from '../tls/certificate-hosts.js';
 import { type DnsConfig, Hosts, parseResolvConf } from './config.js';
-import { NameResolver } from './resolver.js';
+import { addressOf } from './resolver.js';
+import { ReverseResolver } from './reverse-resolver.js';
 import { SharedLookups } from './shared-lookups.js';
 import type { NameSystem } from './system.js';
 
@@ -24,7 +25,7 @@ async function setUp(
     return server[Symbol.asyncDispose]();
   });
   const config = { ...parseResolvConf('search svc.test\noptions timeout:3000 attempts:100', ''), ...dns };
-  const resolver = new NameResolver({
+  const resolver = new ReverseResolver({
     hosts: () => new Hosts('10.9.9.9 listed.test'),
     dns: () => ({ ...config, servers: [...(dns.servers ?? []), server.address] }),
     order: () => ['files', 'dns'],
@@ -45,7 +46,7 @@ test('addresses, from the hosts file and from DNS', async (t) => {
   deepEqual(await resolver.addressesOf('::FFFF:A00:1'), ['10.0.0.1']);
   deepEqual(server.queried, []);
   deepEqual(await resolver.addressesOf('a'), ['10.0.0.1', 'fd00::1']);
-  equal(await resolver.addressOf('bücher.test'), '::2');
+  equal(await addressOf(resolver, 'bücher.test'), '::2');
   await rejects(resolver.addressesOf('a.'), {
     message: `lookup a. on ${server.address}: no such host`,
     code: 'ENOTFOUND',
@@ -56,9 +57,9 @@ test('addresses, from the hosts file and from DNS', async (t) => {
 test('DNS before the hosts file', async (t) => {
   const records: Record<string, string[]> = { 'listed.test': ['10.0.0.1'] };
   const { resolver } = await setUp(t, records, { order: () => ['dns', 'files'] });
-  equal(await resolver.addressOf('listed.test'), '10.0.0.1');
+  equal(await addressOf(resolver, 'listed.test'), '10.0.0.1');
   delete records['listed.test'];
-  equal(await resolver.addressOf('listed.test'), '10.9.9.9');
+  equal(await addressOf(resolver, 'listed.test'), '10.9.9.9');
 });
 
 test('the names of an address', async (t) => {
@@ -74,14 +75,14 @@ test('the next server is asked after an error, but not after "no such host"', as
   await using first = await NameServer.start({ 'a.test': 'failing', 'c.test': 'failing' });
   const records = { 'a.test': ['10.0.0.1'], 'b.test': ['10.0.0.2'], 'c.test': 'failing' } as const;
   const { resolver } = await setUp(t, records, {}, { servers: [first.address], attempts: 2 });
-  equal(await resolver.addressOf('a.test'), '10.0.0.1');
-  await rejects(resolver.addressOf('b.test.'), { message: `lookup b.test. on ${first.address}: no such host` });
-  await rejects(resolver.addressOf('c.test'), { message: /server misbehaving$/, code: 'EAI_AGAIN' });
+  equal(await addressOf(resolver, 'a.test'), '10.0.0.1');
+  await rejects(addressOf(resolver, 'b.test.'), { message: `lookup b.test. on ${first.address}: no such host` });
+  await rejects(addressOf(resolver, 'c.test'), { message: /server misbehaving$/, code: 'EAI_AGAIN' });
 });
 
 test('a name without an answer times out', async (t) => {
   const { server, resolver } = await setUp(t, { 'dead.test': 'silent' }, {}, { timeoutMs: 1, attempts: 1 });
-  await rejects(resolver.addressOf('dead.test.'), { message: `lookup dead.test. on ${server.address}: i/o timeout` });
+  await rejects(addressOf(resolver, 'dead.test.'), { message: `lookup dead.test. on ${server.address}: i/o timeout` });
 });
 
 test('names without an answer delay no other', async (t) => {
@@ -89,7 +90,7 @@ test('names without an answer delay no other', async (t) => {
   const records = { ...Object.fromEntries(dead.map((name) => [name, 'silent' as const])), 'a.test': ['10.0.0.1'] };
   const { resolver, signal } = await setUp(t, records);
   for (const name of dead) resolver.addressesOf(name, signal).catch(() => {});
-  equal(await resolver.addressOf('a.test'), '10.0.0.1');
+  equal(await addressOf(resolver, 'a.test'), '10.0.0.1');
 });
 
 test("a certificate's name counts although the reverse lookup and its other names get no answer", async (t) => {
@@ -108,17 +109,20 @@ test("a certificate's name counts although the reverse lookup and its other name
 test('the C library is asked last for other sources', async (t) => {
   const getAddrInfo = async (name: string) => (name === 'printer.local' ? ['10.0.0.7'] : Promise.reject(new Error()));
   const { server, resolver } = await setUp(t, { 'a.local': ['10.0.0.1'] }, { libcOrder: () => 'last', getAddrInfo });
-  deepEqual([await resolver.addressOf('a.local'), await resolver.addressOf('printer.local')], ['10.0.0.1', '10.0.0.7']);
-  await rejects(resolver.addressOf('b.local'), { message: `lookup b.local on ${server.address}: no such host` });
+  deepEqual(
+    [await addressOf(resolver, 'a.local'), await addressOf(resolver, 'printer.local')],
+    ['10.0.0.1', '10.0.0.7'],
+  );
+  await rejects(addressOf(resolver, 'b.local'), { message: `lookup b.local on ${server.address}: no such host` });
 });
 
 test('where the C library comes first, DNS answers while it is stuck', async (t) => {
   const queried: string[] = [];
   const getAddrInfo = async (name: string) => (queried.push(name) > 1 ? never : ['10.0.0.7']);
   const { resolver } = await setUp(t, { 'a.test': ['10.0.0.1'] }, { libcOrder: () => 'first', getAddrInfo });
-  equal(await resolver.addressOf('vpn.test'), '10.0.0.7');
-  equal(await resolver.addressOf('a.test'), '10.0.0.1');
-  await rejects(resolver.addressOf('a.test', AbortSignal.timeout(1)));
+  equal(await addressOf(resolver, 'vpn.test'), '10.0.0.7');
+  equal(await addressOf(resolver, 'a.test'), '10.0.0.1');
+  await rejects(addressOf(resolver, 'a.test', AbortSignal.timeout(1)));
   deepEqual(queried, ['vpn.test', 'a.test']);
 });
 

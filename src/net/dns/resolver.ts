@@ -9,27 +9,26 @@
 import type { SrvRecord } from 'node:dns';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { domainToASCII } from 'node:url';
-import { canonicalHost, type Ip, ipBytes, isIpv4, parseIp, printIp } from '../../base/addresses/ip.js';
-import { addressQueries, LookupError, nameQuery, noSuchHost, search, srvQuery, timedOut } from './queries.js';
+import { canonicalHost, parseIp, printIp } from '../../base/addresses/ip.js';
+import { addressQueries, LookupError, noSuchHost, search, srvQuery, timedOut } from './queries.js';
 import { SharedLookups } from './shared-lookups.js';
 import { localNameSystem, type NameSystem } from './system.js';
 
 /** On systems that prefer the C library, how long to wait for it before also trying the hosts file and DNS. */
 const libcHeadStartMs = 300;
 
-type Strings = readonly string[];
+export type Strings = readonly string[];
 
 /** All methods resolve to at least one result, or reject with a `LookupError` or the reason of the signal. */
 export class NameResolver {
-  readonly #system: NameSystem;
+  protected readonly system: NameSystem;
   readonly #addresses = new SharedLookups((name, signal) => this.#findAddresses(name, signal));
-  readonly #names = new SharedLookups((address, signal) => this.#findNames(address, signal));
-  readonly #services = new SharedLookups((name, signal) => search(name, [srvQuery], this.#system.dns(), signal));
+  readonly #services = new SharedLookups((name, signal) => search(name, [srvQuery], this.system.dns(), signal));
   /** Pending `getaddrinfo` calls. They cannot be canceled, so there is at most one per name. */
   readonly #libcLookups = new Map<string, Promise<Strings>>();
 
   constructor(system: NameSystem) {
-    this.#system = system;
+    this.system = system;
   }
 
   /** The addresses of a host, as Go prints them. An IP address resolves to itself. */
@@ -38,30 +37,19 @@ export class NameResolver {
     return ip === undefined ? this.#addresses.get(asciiName(host), signal) : [printIp(ip)];
   }
 
-  /** One address of a host. Like Go's `ResolveTCPAddr`, it prefers IPv4, so that `localhost` means 127.0.0.1. */
-  async addressOf(host: string, signal?: AbortSignal): Promise<string> {
-    const addresses = await this.addressesOf(host, signal);
-    return addresses.find((address) => !address.includes(':')) ?? addresses[0] ?? host;
-  }
-
-  /** The names of an address, without a final dot. */
-  namesOf(address: string, signal?: AbortSignal): Promise<Strings> {
-    return this.#names.get(canonicalHost(address), signal);
-  }
-
   srvRecordsOf(name: string, signal?: AbortSignal): Promise<readonly SrvRecord[]> {
     return this.#services.get(asciiName(name), signal);
   }
 
   async #findAddresses(name: string, signal: AbortSignal): Promise<Strings> {
-    const system = this.#system;
+    const system = this.system;
     if (/^localhost\.?$/i.test(name)) {
       // RFC 6761: `localhost` is loopback, even in a container without a hosts file.
       const listed = system.hosts().addressesOf(name);
       return listed.length > 0 ? [...new Set(listed)] : ['127.0.0.1', '::1'];
     }
     const builtIn = () =>
-      this.#trySources(name, {
+      this.trySources(name, {
         files: async () => system.hosts().addressesOf(name),
         dns: async () => (await search(name, addressQueries, system.dns(), signal)).map(canonicalHost),
       });
@@ -83,18 +71,9 @@ export class NameResolver {
     }
   }
 
-  async #findNames(address: string, signal: AbortSignal): Promise<Strings> {
-    const ip = parseIp(address);
-    if (ip === undefined) throw new LookupError(address, 'unrecognized address');
-    return this.#trySources(address, {
-      files: async () => this.#system.hosts().namesOf(address),
-      dns: () => search(reverseName(ip), [nameQuery], this.#system.dns(), signal),
-    });
-  }
-
-  async #trySources(name: string, sources: Record<'files' | 'dns', () => Promise<Strings>>): Promise<Strings> {
+  protected async trySources(name: string, sources: Record<'files' | 'dns', () => Promise<Strings>>): Promise<Strings> {
     let failure: unknown;
-    for (const source of this.#system.order()) {
+    for (const source of this.system.order()) {
       try {
         const found = await sources[source]();
         if (found.length > 0) return [...new Set(found)];
@@ -108,7 +87,7 @@ export class NameResolver {
   #lookupInLibc(name: string): Promise<Strings> {
     const pending =
       this.#libcLookups.get(name) ??
-      this.#system
+      this.system
         .getAddrInfo(name)
         .catch(({ code }: NodeJS.ErrnoException) => {
           throw new LookupError(name, code === 'EAI_AGAIN' ? 'temporary failure in name resolution' : noSuchHost);
@@ -122,15 +101,16 @@ export class NameResolver {
 /** Converts a name to Punycode: `bücher.example` becomes `xn--bcher-kva.example`. */
 export const asciiName = (name: string): string => (/^[ -~]*$/.test(name) ? name : domainToASCII(name) || name);
 
-function reverseName(ip: Ip): string {
-  if (isIpv4(ip)) return `${ipBytes(ip).reverse().join('.')}.in-addr.arpa.`;
-  return `${[...ip.bits.toString(16).padStart(32, '0')].reverse().join('.')}.ip6.arpa.`;
-}
-
 let sharedResolver: NameResolver | undefined;
 
 /** The resolver that the entire process shares. */
 export function resolver(): NameResolver {
   sharedResolver ??= new NameResolver(localNameSystem());
   return sharedResolver;
+}
+
+/** One address of a host. Like Go's `ResolveTCPAddr`, it prefers IPv4, so that `localhost` means 127.0.0.1. */
+export async function addressOf(dns: NameResolver, host: string, signal?: AbortSignal): Promise<string> {
+  const addresses = await dns.addressesOf(host, signal);
+  return addresses.find((address) => !address.includes(':')) ?? addresses[0] ?? host;
 }

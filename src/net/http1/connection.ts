@@ -23,6 +23,7 @@ import { hasPeerClosed } from '../http2-socket.js';
 import { readPaced } from '../paced-socket.js';
 import { SocketLink } from '../socket-link.js';
 import type { Flushable } from '../turn.js';
+import { TurnMemory } from '../turn-memory.js';
 import { CachedHead } from './cached-head.js';
 import { type ExchangeConnection, Http1Exchange } from './exchange.js';
 import { Http1Output } from './output.js';
@@ -61,6 +62,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   readonly openedMs = performance.now();
   agent = '';
   readonly #deps: Http1Deps;
+  readonly #memory: TurnMemory;
   readonly #output: Http1Output;
   readonly #tlsBuffers: TlsReadBuffers | undefined;
   #isRetired = false;
@@ -96,7 +98,8 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     this.link = new SocketLink(socket);
     this.account = deps.transit && new Account(deps.transit, info.secure, this.link);
     const limits = this.account?.sendLimits ?? { outputBytesMax: Number.POSITIVE_INFINITY };
-    this.#output = new Http1Output(socket, deps.turn.memory, limits, () => this.#onWritten());
+    this.#memory = deps.turn.memory ??= new TurnMemory();
+    this.#output = new Http1Output(socket, this.#memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.
     socket.allowHalfOpen = true;
     readPaced(socket, deps.turn, this.account, (chunk) => this.#onData(chunk));
@@ -412,7 +415,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   }
 
   sendResponse(head: Uint8Array, { bytes: rest, at: restBytes }: Writer, body: Bytes): void {
-    const all = this.#deps.turn.memory.allocate(head.length + restBytes + body.length);
+    const all = this.#memory.allocate(head.length + restBytes + body.length);
     all.set(head);
     for (let i = 0; i < restBytes; i++) all[head.length + i] = rest[i] as number;
     all.set(body, head.length + restBytes);

@@ -4,12 +4,20 @@ import { setMaxListeners } from 'node:events';
 import { canonicalHost } from '../../base/addresses/ip.js';
 import { errorText } from '../../base/error-text.js';
 import { quote } from '../../base/text/go-text.js';
-import { type NameResolver, resolver } from '../dns/resolver.js';
+import { resolver } from '../dns/resolver.js';
+import { type ReverseResolver, reverseResolver } from '../dns/reverse-resolver.js';
 
 export interface CertificateHosts {
   readonly addresses: readonly string[];
   readonly names: readonly string[];
 }
+
+type Lookups = Pick<ReverseResolver, 'addressesOf' | 'namesOf'>;
+
+const sharedLookups: Lookups = {
+  addressesOf: (host, signal) => resolver().addressesOf(host, signal),
+  namesOf: (address, signal) => reverseResolver().namesOf(address, signal),
+};
 
 /** Matches the subject alternative names. Node quotes a value with a comma, so that it parses as one name. */
 const alternativeNames = /(?:^|, )([^:,"]+):("(?:[^"\\]|\\.)*"|[^,]*)/g;
@@ -30,7 +38,7 @@ export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectA
 export async function checkRemoteAddress(
   certificate: Pick<X509Certificate, 'subjectAltName'>,
   remoteAddress: string,
-  dns: Pick<NameResolver, 'addressesOf' | 'namesOf'> = resolver(),
+  dns: Lookups = sharedLookups,
 ): Promise<string | undefined> {
   const { addresses, names } = hostsOf(certificate);
   const address = canonicalHost(remoteAddress);

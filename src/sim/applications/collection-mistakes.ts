@@ -10,6 +10,7 @@ import { sleep } from './runtime.js';
 
 const { rewrite } = Collection.prototype;
 const { send } = Attempt.prototype;
+const { noteRead } = ContendedKey.prototype;
 const { take } = Bucket.prototype;
 const { requireFree, recordsOf } = Entries.prototype;
 
@@ -44,7 +45,12 @@ export const collectionMistakes: Readonly<Record<string, Mistake>> = {
   'a writer notices others only by its conflicts': {
     breaks: 'fairness',
     workload: 'slowFleets',
-    plant: (runtime) => runtime.replace(ContendedKey.prototype, { noteRead() {} }),
+    plant: (runtime) =>
+      runtime.replace(ContendedKey.prototype, {
+        noteRead(_modRevision: number, isConflict: boolean) {
+          noteRead.call(this, 0, isConflict);
+        },
+      }),
   },
   'a rate limiter takes one token whatever the cost': {
     breaks: 'rateLimiter',

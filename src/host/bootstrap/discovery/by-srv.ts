@@ -14,7 +14,7 @@ import type { Logger } from '../../../base/logger.js';
 import { type Parsed, parsed, parseFailure, quote } from '../../../base/text/go-text.js';
 import { addressOfUrl } from '../../../net/address.js';
 import { LookupError, noSuchHost } from '../../../net/dns/queries.js';
-import { resolver } from '../../../net/dns/resolver.js';
+import { addressOf, resolver } from '../../../net/dns/resolver.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../../net/srv-records.js';
 
 export interface SrvDiscovery {
@@ -36,7 +36,7 @@ export interface Lookups {
 }
 
 const systemLookups: Lookups = {
-  addressOf: (host) => resolver().addressOf(host),
+  addressOf: (host) => addressOf(resolver(), host),
 };
 
 export interface SrvMembers {

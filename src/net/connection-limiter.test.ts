@@ -14,7 +14,6 @@ import { createGrpcServer } from '../wire/grpc/server.js';
 import { ConnectionLimiter, createLimiters } from './connection-limiter.js';
 import { listenerWith, ofServer, open, serve, trusting } from './fixtures/tls-files.js';
 import { Http1Server, http1Limits } from './http1/server.js';
-import { TlsReadBuffers } from './http1/tls-read-buffers.js';
 import { Listener } from './listener.js';
 
 class FakeSocket {
@@ -153,7 +152,7 @@ test('memory limits connections too, other hosts still get in, and the greediest
   equal(places(came(spacious.clients, Array(40).fill(1))).lastIndexOf('o') + 1, 7 + 16);
 });
 
-test('an HTTPS connection is charged for its first large request, or else closes after the response', async (t) => {
+test('an HTTPS connection stays open after a large request, and is charged no more for it', async (t) => {
   const deps = { limit: 0, files: () => 0, counters: new ClientCounters(), log: silentLogger, nowMs: () => 0 };
   const { clients, clientBytes } = createLimiters({ ...deps, isSecure: true, memoryBytes: () => 4 << 20 });
   const listener = listenerWith({ connections: clients });
@@ -168,19 +167,7 @@ test('an HTTPS connection is charged for its first large request, or else closes
   };
   for (let count = 0; count < 10; count++) equal(await post(first, 4000), '200 open');
   equal(clientBytes(), 144 << 10);
-  equal(await post(first, 100_000), '200 open');
-  equal(clientBytes(), 336 << 10);
-  deepEqual([await post(second, 100_000), await post(first, 100_000)], ['200 close', '200 open']);
+  deepEqual([await post(second, 100_000), await post(first, 100_000)], ['200 open', '200 open']);
+  equal(clientBytes(), 288 << 10);
   equal(deps.counters.connectionsRejected, 0);
-});
-
-test('large TLS buffers that found no spare memory are charged once their response lasts', () => {
-  let charges = 0;
-  const buffers = new TlsReadBuffers({ tryAdmit: () => false, admit: () => charges++ });
-  buffers.received(100_000, 0);
-  buffers.tick(30_000, true);
-  buffers.tick(39_000, false);
-  deepEqual([charges, buffers.isUncharged], [0, true]);
-  for (const nowMs of [40_000, 60_000]) buffers.tick(nowMs, false);
-  deepEqual([charges, buffers.isUncharged], [1, false]);
 });

@@ -27,14 +27,10 @@ const othersFraction = 1 / 8;
 /** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
 const connectionBytes = { plain: 16 * 1024, secure: 96 * 1024 };
 /**
- * What HTTP/1 over TLS takes in addition. It has no window, so all clients may send at once, and Node reads up to 64 KiB
- * from each before any can be stopped. Without this, 950 uploads that began together killed a member of 256 MiB.
+ * What HTTP/1 over TLS takes in addition. It has no window, so all clients may send at once, and each fills its socket
+ * and a read before it can be stopped.
  */
 const secureHttp1Bytes = 48 * 1024;
-/** What it takes on top of that if it stays open after a large request. See `TlsReadBuffers`. */
-const uploaderBytes = 192 * 1024;
-/** The part of the clients' memory in which such buffers are kept for further requests. New connections need the rest. */
-const uploadersFraction = 1 / 16;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 
@@ -50,8 +46,6 @@ interface TrackedSocket {
 export class ConnectionLimiter {
   /** Gets each connection that is admitted. */
   socketBuffers: SocketBuffers | undefined;
-  /** Whether one more connection may keep large TLS buffers, although it could free them by closing. */
-  hasSpareBuffers = (): boolean => true;
   readonly #max: () => number;
   readonly #probeSlots: number;
   readonly #onEvict: () => void;
@@ -61,7 +55,6 @@ export class ConnectionLimiter {
   /** Connections that had not sent anything when last checked, oldest first. */
   readonly #unused = new Set<TrackedSocket>();
   readonly #secureHttp1 = new Set<TrackedSocket>();
-  readonly #uploaders = new Set<TrackedSocket>();
 
   constructor(max: () => number, probeSlots: number, onEvict: () => void) {
     this.#max = max;
@@ -75,10 +68,6 @@ export class ConnectionLimiter {
 
   get secureHttp1Count(): number {
     return this.#secureHttp1.size;
-  }
-
-  get uploaderCount(): number {
-    return this.#uploaders.size;
   }
 
   /** Whether another connection can be admitted without closing one. */
@@ -104,20 +93,6 @@ export class ConnectionLimiter {
   /** Admits a TLS connection that has turned out to speak HTTP/1. Returns false if the limit is reached. */
   admitSecureHttp1(socket: TrackedSocket): boolean {
     if (this.#open.has(socket)) this.#secureHttp1.add(socket);
-    return this.#evictDownTo(this.#max() + this.#probeSlots, socket);
-  }
-
-  /** Counts the large TLS buffers of an HTTP/1 connection if there is memory to spare, and returns whether it has. */
-  tryAdmitUploader(socket: TrackedSocket): boolean {
-    if (!this.#open.has(socket) || !this.hasSpareBuffers()) return false;
-    this.#uploaders.add(socket);
-    return true;
-  }
-
-  /** Counts the large TLS buffers of a connection that has to stay open. Returns false if the limit is reached. */
-  admitUploader(socket: TrackedSocket): boolean {
-    if (!this.#open.has(socket)) return false;
-    this.#uploaders.add(socket);
     return this.#evictDownTo(this.#max() + this.#probeSlots, socket);
   }
 
@@ -173,7 +148,6 @@ export class ConnectionLimiter {
     this.#open.delete(socket);
     this.#unused.delete(socket);
     this.#secureHttp1.delete(socket);
-    this.#uploaders.delete(socket);
   }
 }
 
@@ -220,8 +194,7 @@ export function createLimiters(budget: ConnectionBudget) {
   const bytesPerConnection = Math.max(connectionBytes[isSecure ? 'secure' : 'plain'], budget.connectionBytesMin ?? 0);
   const maxByMemory = () => Math.floor(budgetBytes() / bytesPerConnection);
   const slots = () => Math.min(descriptors(), maxByMemory());
-  const surplusBytes = (): number =>
-    clients.secureHttp1Count * secureHttp1Bytes + clients.uploaderCount * uploaderBytes;
+  const surplusBytes = (): number => clients.secureHttp1Count * secureHttp1Bytes;
   const clientsMax = (): number => {
     const surplus = surplusBytes() / bytesPerConnection;
     const share = 1 - othersFraction;
@@ -259,10 +232,5 @@ export function createLimiters(budget: ConnectionBudget) {
     return clients.count < openBefore;
   };
   const clientBytes = () => clients.count * bytesPerConnection + surplusBytes();
-  clients.hasSpareBuffers = () => {
-    const bytesMax = budgetBytes() * (1 - othersFraction);
-    const isWithinFraction = (clients.uploaderCount + 1) * uploaderBytes <= uploadersFraction * bytesMax;
-    return isWithinFraction && clientBytes() + uploaderBytes <= bytesMax;
-  };
   return { clients, others, enforceMemoryLimit, clientBytes };
 }

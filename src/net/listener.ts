@@ -26,7 +26,6 @@ import { bind } from './bind.js';
 import type { ConnectionLimiter } from './connection-limiter.js';
 import { HeldConnections, readPathOf } from './held-connections.js';
 import type { Http1Server } from './http1/server.js';
-import { TlsReadBuffers } from './http1/tls-read-buffers.js';
 import { Http2Socket } from './http2-socket.js';
 import { IdleTicker } from './idle-ticker.js';
 import { pacerOf, readPaced } from './paced-socket.js';
@@ -300,17 +299,7 @@ export class Listener {
     if (isEncrypted(socket) && this.#options.connections?.admitSecureHttp1(rawSocketOf(socket)) === false) return;
     this.#http1Sockets.add(socket);
     socket.on('close', () => this.#http1Sockets.delete(socket));
-    http1.connect(socket, this.#tlsBuffersOf(socket));
-  }
-
-  #tlsBuffersOf(socket: Socket): TlsReadBuffers | undefined {
-    const { connections } = this.#options;
-    if (connections === undefined || !isEncrypted(socket)) return undefined;
-    const raw = rawSocketOf(socket);
-    return new TlsReadBuffers({
-      tryAdmit: () => connections.tryAdmitUploader(raw),
-      admit: () => connections.admitUploader(raw),
-    });
+    http1.connect(socket);
   }
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */

@@ -29,7 +29,6 @@ import { type ExchangeConnection, Http1Exchange } from './exchange.js';
 import { Http1Output } from './output.js';
 import type { ResponseHeadCache } from './response-head.js';
 import type { Http1Deps } from './server.js';
-import type { TlsReadBuffers } from './tls-read-buffers.js';
 
 const headBytesMax = 64 * 1024;
 /** Request heads up to this size are cached, because most clients repeat them. */
@@ -64,7 +63,6 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   readonly #deps: Http1Deps;
   readonly #memory: TurnMemory;
   readonly #output: Http1Output;
-  readonly #tlsBuffers: TlsReadBuffers | undefined;
   #isRetired = false;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
@@ -89,9 +87,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     deps: Http1Deps,
     readonly socket: Duplex,
     readonly info: ConnectionInfo,
-    tlsBuffers?: TlsReadBuffers,
   ) {
-    this.#tlsBuffers = tlsBuffers;
     this.#deps = deps;
     this.responseHeads = deps.responseHeads;
     this.#sinceMs = deps.nowMs;
@@ -119,7 +115,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   }
 
   get isClosing(): boolean {
-    return this.#isRetired || this.#tlsBuffers?.isUncharged === true;
+    return this.#isRetired;
   }
 
   updateAccount(): void {
@@ -149,7 +145,6 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#deps.limits;
     const bodyTimeoutMs = this.#isRetired ? closeGraceMs : requestTimeoutMs;
     const awaitsBody = this.#phase === 'body' && this.#exchange?.isReceived === false;
-    this.#tlsBuffers?.tick(nowMs, awaitsBody);
     const waitedMs = nowMs - this.#sinceMs;
     if (this.#phase === 'request' && waitedMs >= idleMs) this.#finish();
     else if (this.#phase === 'head' && waitedMs >= headersTimeoutMs) this.#reject('408 Request Timeout');
@@ -176,7 +171,6 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   }
 
   #onData(chunk: Buffer): void {
-    this.#tlsBuffers?.received(chunk.length, this.#deps.nowMs);
     // After the last response, the rest of the input is discarded.
     if (this.#phase === 'end') return;
     this.#lastReceivedMs = performance.now();
@@ -428,7 +422,6 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     const output = this.#output;
     this.#isDirty = false;
     output.flush();
-    this.#tlsBuffers?.flushed();
     if (this.socket.destroyed) return;
     if (output.queuedBytes === 0) {
       this.#unreadMemory?.close();

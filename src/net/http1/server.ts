@@ -16,7 +16,6 @@ import { Ticker } from '../wake-ups.js';
 import { Http1Connection } from './connection.js';
 import type { Http1Exchange } from './exchange.js';
 import { ResponseHeadCache } from './response-head.js';
-import type { TlsReadBuffers } from './tls-read-buffers.js';
 
 export type Http1Limits = {
   /** Handlers that need the entire body reject a larger one with 413. */
@@ -81,10 +80,10 @@ export class Http1Server implements Http1Deps {
     readonly clients: Set<Http1Client> | undefined = undefined,
   ) {}
 
-  connect(socket: Duplex, tlsBuffers?: TlsReadBuffers): void {
+  connect(socket: Duplex): void {
     this.#timer ??= new Ticker(Math.min(tickMs, this.limits.requestTimeoutMs), () => this.#tick()).unref();
     if (this.#connections.size === 0) this.#tick();
-    const connection = new Http1Connection(this, socket, connectionInfoOf(socket), tlsBuffers);
+    const connection = new Http1Connection(this, socket, connectionInfoOf(socket));
     this.#connections.add(connection);
     this.clients?.add(connection);
     if (this.#isClosing) connection.closeWhenIdle();

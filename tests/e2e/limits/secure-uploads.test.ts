@@ -1,5 +1,5 @@
 // Proves, under a real limit of 256 MiB: hundreds of idle HTTPS clients stay connected, and can all upload at once.
-import { ok } from 'node:assert/strict';
+import { equal, ok } from 'node:assert/strict';
 import { Agent, request } from 'node:https';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -65,7 +65,6 @@ for (const count of [600, 950])
       `${connected.length}: ${idleBytes >> 20} MiB when idle, ${peakBytes >> 20} at the peak; ${JSON.stringify([...outcomes])}`,
     );
     ok(member.process?.isRunning, 'it was killed');
-    // At the limit, a client that has to connect again may find its place taken.
-    ok((outcomes.get(200) ?? 0) >= 600);
+    equal(outcomes.get(200), connected.length);
     ok(peakBytes <= limitBytes, 'version 2 of control groups would have killed it');
   });

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { startTestedClient } from '../../host/fixtures/member.js';
 import { counter, queue, rateLimiter } from '../../recipes/index.js';
 import { countingClient } from '../fixtures/counting-client.js';
-import { connect, type Etcd, type Interceptor } from '../index.js';
+import { connect, type Etcd, EtcdError, type Interceptor } from '../index.js';
 
 const { etcd, member, access } = await startTestedClient();
 const next = (old: { text(): string } | undefined) => `${Number(old?.text() ?? 0) + 1}`;
@@ -82,6 +82,21 @@ test("one client's concurrent additions send no more requests than sequential on
   // The rest allows for a look for a claim once a second.
   ok(sent.requests <= 31 * single + 10, `${sent.requests} requests, and ${single} for one`);
   equal(await signups.get(), 31);
+});
+
+test('concurrent additions take turns again after one of them has timed out', async () => {
+  let [requests, writes] = [0, 0];
+  const failOnce: Interceptor = (next) => (call) => {
+    requests++;
+    const isWrite = Object(call.message).success?.some((op: object) => 'requestPut' in op);
+    if (isWrite && writes++ === 5) throw EtcdError.of('contextDeadlineExceeded', { isOutcomeUnknown: true });
+    return next(call);
+  };
+  await using client = connect(member.clientUrl, { ...access, interceptors: [failOnce] });
+  const add = () => client.txn().then(counter(client, 'interrupted').adding()).commit({ timeoutMs: 120_000 });
+  await Promise.allSettled(Array.from({ length: 80 }, add));
+  equal(await counter(etcd, 'interrupted').get(), 79);
+  ok(requests <= 7 * 80, `${requests} requests`);
 });
 
 test('uncontended calls send no more requests than in 0.9.0', async () => {

@@ -95,7 +95,7 @@ export class Contender implements Disposable {
     const writesOf = (id: string) => this.#knownKey(id)?.writes ?? 0;
     const [busiest] = [...this.#revisions.keys()].filter(writesOf).sort((a, b) => writesOf(b) - writesOf(a));
     if (busiest === undefined) return;
-    if (this.#turn?.id !== busiest) {
+    if (this.#turn?.id !== busiest || !this.#turn.isFirst) {
       this.#turn?.pass();
       this.#turn = undefined;
     }

@@ -31,6 +31,11 @@ export class Turn {
     if (queue.size === 1) this.#begin();
   }
 
+  /** False for a turn that was started early, or has been passed on. */
+  get isFirst(): boolean {
+    return this.#queues.get(this.id)?.values().next().value === this;
+  }
+
   #begin(): void {
     this.#timer ??= setTimeout(() => this.pass(), turnMsMax);
     this.#start.resolve();

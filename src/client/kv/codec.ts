@@ -125,12 +125,10 @@ function schemaCodec<Written, Read>(schema: StandardSchema<Written, Read>): Code
     encode,
     decode,
     encodeCompared(value) {
-      // A record may hold either form, depending on which client wrote it, and a generated default has no one form.
+      // A record may hold the input or the output, depending on which client wrote it, and an object unknown fields.
       const json = stringify(versionOf(schema, value).stored);
-      if (json === jsonOf(value)) return utf8(json);
-      throw new TypeError(
-        'the schema changes this value, so its bytes cannot be compared: compare modRevision instead',
-      );
+      if (json === jsonOf(value) && !/^[[{]/.test(json)) return utf8(json);
+      throw new TypeError('with a schema, this value may be stored as other bytes: compare modRevision instead');
     },
     decodeForUpdate: (bytes, keyId) =>
       withMarks(read, { stored: JSON.parse(text(bytes)), output: decode(bytes) }, keyId),
@@ -187,7 +185,9 @@ function versionOf(
   const stored = storedInput(schema, value, output, isStable);
   const path = strippedPath(read, { stored, output }, isStored);
   if (path === undefined) return { stored, output, isInput: true };
-  throw new TypeError(`the schema strips ${nameOf(path)}, but its input must be stored: remove that field first`);
+  throw new TypeError(
+    `the schema strips ${nameOf(path)}, but its input must be stored: remove that field, or return it`,
+  );
 }
 
 /** Returns the JSON value to store for a schema that does not map `output` to itself. */

@@ -238,12 +238,39 @@ test('a clock is stored or rejected, and constant and derived fields are accepte
   }
 });
 
-test('a comparison throws if a record may hold its value in two forms', async () => {
-  const schema = z.object({ state: z.string(), at: z.coerce.date().optional(), tries: z.number().default(0) });
-  const ref = (await stored<object>(schema, { state: 'open' })).typed.at('k');
-  throws(() => ref.value.equals({ state: 'open' }), /modRevision/);
-  throws(() => ref.value.notEquals({ state: 'open' }), /modRevision/);
-  const value = { tries: 1, at: new Date(7), state: 'open' };
-  await etcd.txn().then(ref.put(value)).commit();
-  ok((await etcd.txn().if(ref.value.equals(value)).commit()).succeeded);
+test('a comparison throws if a record may hold its value in another form, or with unknown fields', async () => {
+  const ref = (await stored<object>(z.object({ state: z.string() }), { state: 'paid', old: 1 })).typed.at('k');
+  throws(() => ref.value.equals({ state: 'paid' }), /modRevision/);
+  throws(() => ref.value.notEquals({ state: 'paid' }), /modRevision/);
+  const name = (await stored<string>(z.string().trim(), 'ada')).typed.at('k');
+  throws(() => name.value.equals(' ada'), /modRevision/);
+  ok((await etcd.txn().if(name.value.equals('ada')).commit()).succeeded);
+});
+
+test("a new owner gets none of the old one's unknown fields, however it is written", async () => {
+  const schema = z.object({
+    owner: z.object({ user: z.object({ name: z.string() }), access: z.object({ read: z.boolean() }) }),
+  });
+  const record = { owner: { user: { name: 'ada' }, access: { read: true, admin: true } } };
+  const owner = () => ({ user: { name: 'eve' }, access: { read: true } });
+  for (const change of [(old: object) => Object.assign(old, { owner: owner() }), () => ({ owner: owner() })])
+    deepEqual(await updated<object>(schema, record, change), { owner: owner() });
+});
+
+test('an element that is moved in the stored JSON keeps its unknown fields', async () => {
+  const list = z.array(z.object({ id: z.number() }));
+  const todo = [{ id: 1, note: 'a' }];
+  const { typed, json } = await stored<object>(z.object({ todo: list, done: list }), { todo, done: [] });
+  await typed.update('k', (old) => ({ todo: [], done: Object(old?.json()).todo }));
+  deepEqual(await json(), { todo: [], done: todo });
+});
+
+test('a clock in one field is noticed after another field has passed the check', () => {
+  const schema = z
+    .object({ name: z.string().trim(), closed: z.boolean(), at: z.number() })
+    .transform((it) => ({ ...it, at: it.closed ? Date.now() : it.at }));
+  const codec = codecOf(schema);
+  codec.encode({ name: ' a', closed: false, at: 0 });
+  for (let round = 0; round < 20; round++)
+    throws(() => codec.encode({ name: 'a', closed: true, at: 0 }), /generates a part/);
 });

@@ -43,9 +43,9 @@ export function stabilityCheck(schema: object, read: Reader, input: unknown, out
   const changed = differences(output, input);
   return (stored: unknown): boolean => {
     if (!isSame(read(stored).value, output)) return false;
-    // Only added fields are told apart by name, because each write of a map may bring new keys.
+    // Fields are told apart by their last name only, because each write of a map may bring new keys.
     const idOf = (path: Path) =>
-      `${path.length} ${partAt(input, path) === undefined ? [path.at(-1), partAt(stored, path) === undefined] : ''}`;
+      `${path.length} ${fieldOf(path.slice(-1))} ${[input, stored].map((each) => partAt(each, path) === undefined)}`;
     const fields = ['', ...changed.map(idOf)];
     if (fields.every((field) => known.has(field))) return true;
     if (Date.now() === outputAtMs) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);

@@ -6,7 +6,7 @@
  * Nothing is paired by its position in a changed array, because that would give one element's fields to another.
  */
 import type { Replaced } from './codec.js';
-import { childAt, fieldOf, isRecord, jsonOf, type Part, partAt, partsOf, withParts } from './json-parts.js';
+import { childAt, isRecord, isSame, jsonOf, type Part, partAt, partsOf, withParts } from './json-parts.js';
 import { ignoredParts, type Match, matchesIn, matchOf, type Reader, type Version } from './probes.js';
 import type { IsStored } from './stored-form.js';
 
@@ -18,7 +18,6 @@ type Marked = { [mark]?: (keyId: string | undefined) => Origin | undefined };
 interface Origin {
   readonly hidden: readonly (readonly [string, unknown])[];
   readonly text: string | undefined;
-  readonly scalars: string | undefined;
   readonly children: ReadonlyMap<unknown, Origin>;
 }
 
@@ -44,14 +43,11 @@ function textOf(value: unknown): string | undefined {
 /** An object's `Map` or private fields have no JSON, so the input stands in for an output that is not plain. */
 const contentOf = ({ input, output }: Match) => (isPlain(output) ? output : input);
 
-const scalarsOf = (match: Match) =>
-  textOf(Object.fromEntries(Object.entries(Object(contentOf(match))).filter(([, value]) => !isPlain(value))));
-
 const objectsIn = (match: Match) => match.children.filter(({ input }) => isObject(input));
 
 function originOf(match: Match, found: (match: Match, origin: Origin) => void = () => {}): Origin {
   const children = new Map(objectsIn(match).map((child) => [child.outputPath.at(-1), originOf(child, found)]));
-  const origin = { hidden: hiddenIn(match), text: textOf(contentOf(match)), scalars: scalarsOf(match), children };
+  const origin = { hidden: hiddenIn(match), text: textOf(contentOf(match)), children };
   found(match, origin);
   return origin;
 }
@@ -91,7 +87,7 @@ export function withMarks<Read>(read: Reader, version: Version & { output: Read 
 }
 
 export function storedFieldsOf(stored: unknown): IsStored {
-  const idOf = ({ path, value }: Part) => fieldOf(path) + jsonOf(value);
+  const idOf = ({ path, value }: Part) => jsonOf([path.at(-1), value]);
   const ids = new Set(partsOf(stored).map(idOf));
   return (part) => ids.has(idOf(part));
 }
@@ -105,7 +101,9 @@ export function withUnknownFields(read: Reader, old: Old, next: Next): unknown {
   if (!matchesIn(before).some((match) => hiddenIn(match).length > 0)) return next.stored;
   const markedOrigin = ({ input }: Match) => (input as Marked)[mark]?.(old.keyId);
   const seen = new Set<unknown>();
-  remarked(old.seenOutput?.decoded, (object) => void seen.add(object));
+  // If the program has mutated what it read, that may hold objects of its own.
+  const decoded = old.seenOutput?.decoded;
+  if (isSame(decoded, old.output)) remarked(decoded, (object) => void seen.add(object));
   const parts: Part[] = [];
   // `former` is what was in this place. It is `self` only if the object is the same, and not a replacement.
   const visit = (match: Match, former: Origin | undefined, self: Origin | undefined, isSameOwner: boolean) => {
@@ -124,7 +122,7 @@ export function withUnknownFields(read: Reader, old: Old, next: Next): unknown {
       else {
         const isTrusted = isSameOwner || seen.has(child.input);
         const isUnchanged = isTrusted && origin?.text !== undefined && origin.text === textOf(contentOf(child));
-        const keepsOwner = isTrusted && (Array.isArray(child.input) || origin?.scalars === scalarsOf(child));
+        const keepsOwner = isTrusted && Array.isArray(child.input);
         visit(child, origin, isUnchanged ? origin : undefined, isUnchanged || keepsOwner);
       }
     }

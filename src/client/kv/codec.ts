@@ -128,7 +128,7 @@ function schemaCodec<Written, Read>(schema: StandardSchema<Written, Read>): Code
       // A record may hold the input or the output, depending on which client wrote it, and an object unknown fields.
       const json = stringify(versionOf(schema, value).stored);
       if (json === jsonOf(value) && !/^[[{]/.test(json)) return utf8(json);
-      throw new TypeError('with a schema, this value may be stored as other bytes: compare modRevision instead');
+      throw new TypeError('this value may be stored as other bytes: compare modRevision');
     },
     decodeForUpdate: (bytes, keyId) =>
       withMarks(read, { stored: JSON.parse(text(bytes)), output: decode(bytes) }, keyId),
@@ -142,7 +142,7 @@ function schemaCodec<Written, Read>(schema: StandardSchema<Written, Read>): Code
       if (path === undefined)
         return utf8(stringify(withUnknownFields(read, { ...replaced, ...old, isStored }, { ...next, value })));
       throw new TypeError(
-        `the schema could transform ${nameOf(path)} twice: start from the stored input, with old.json() instead of old.value, or in an stm by reading through a collection without the schema`,
+        `the schema could transform ${nameOf(path)} twice: start from old.json() instead of old.value, or in an stm read without the schema`,
       );
     },
   };

@@ -85,7 +85,9 @@ const limits: Readonly<Record<string, number>> = {
   'peer message': constant('src/wire/peer/message-stream', 'messageBytesMax'),
   'log lines': constant('src/host/logging/log-sink', 'bufferBytesMax'),
   '`quoratectl` request': constant('src/cli/ctl/session', 'requestBytesMax'),
-  'request that the gRPC proxy forwards': Number(/'max-send-bytes', .*, '(\d+)'/.exec(read('src/cli/grpc-proxy/grpc-proxy.ts'))?.[1]),
+  'request that the gRPC proxy forwards': Number(
+    /'max-send-bytes', .*, '(\d+)'/.exec(read('src/cli/grpc-proxy/grpc-proxy.ts'))?.[1],
+  ),
   'request that it receives': constant('src/proxy/grpc/grpc-proxy', 'etcdReceivedBytesMax'),
   'watch events in': proxyPlanOf(Number.POSITIVE_INFINITY).eventBytes,
   'message nesting': constant('src/wire/proto/mistyped-fields', 'depthMax'),

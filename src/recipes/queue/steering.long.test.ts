@@ -9,7 +9,7 @@ import { startTestedClient } from '../../host/fixtures/member.js';
 import { untilThere } from '../fixtures/until-there.js';
 import { type FailedAttempt, type Item, type Queue, type QueueWorker, queue } from '../index.js';
 
-const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
+const { member, etcd, admin, access } = await startTestedClient({ heartbeatMs: 20 });
 const hourMs = 3_600_000;
 
 function reportsOf(worker: QueueWorker): FailedAttempt[] {
@@ -142,7 +142,7 @@ test('an item is found in each state, and canceled only while it waits', async (
 test('a look-up outlasts a compaction, and a cancellation loses to a worker', async () => {
   const jobs = queue(etcd, 'raced');
   await jobs.add('a', { id: 'a' });
-  const compact = async () => etcd.compact((await etcd.put('other', '')).revision);
+  const compact = async () => admin.compact((await etcd.put('other', '')).revision);
   let item: Item | undefined;
   const before = [undefined, compact, undefined, undefined, async () => (item = await jobs.take())];
   const race: Interceptor = (next) => async (call) => {

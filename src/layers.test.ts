@@ -61,6 +61,23 @@ const memberLayers = [
 ];
 /** The folders of `repair/`, from the bottom up. `root` stands for the files directly in it. */
 const repairLayers = ['damage', 'lifecycle', 'history', 'rebuild', 'root', 'hashes'];
+/** The folders of `cli/`, from the bottom up. The files directly in it are what the programs share. */
+const cliLayers = [
+  'root',
+  'ctl',
+  'ctl-v2',
+  'utl',
+  'server',
+  'migrate',
+  'reconcile',
+  'discovery',
+  'tcp-gateway',
+  'grpc-proxy',
+  'dev',
+  'launcher',
+];
+/** These only put programs and commands together, so they import from above. */
+const assemblers = new Set(['cli/programs.ts', 'cli/ctl/quoratectl.ts']);
 const outside = new Set(['disk', 'net', 'client', 'recipes', 'proxy', 'backup', 'host', 'testing', 'cli']);
 
 /** What decides about backups follows the rules of the core. */
@@ -112,11 +129,12 @@ test('imports go only downwards', () => {
   deepEqual(upward, []);
 });
 
-for (const [layer, folders] of Object.entries({ member: memberLayers, repair: repairLayers }))
+for (const [layer, folders] of Object.entries({ member: memberLayers, repair: repairLayers, cli: cliLayers }))
   test(`imports go only downwards within ${layer}/ too, also those of types`, () => {
     const upward: string[] = [];
     const rankOf = (path: string) => folders.indexOf(layerOf(path.slice(layer.length + 1)));
     for (const file of files.filter((each) => layerOf(each) === layer && !isForTests(each))) {
+      if (assemblers.has(file)) continue;
       if (rankOf(file) < 0) upward.push(`${file}: no such layer`);
       for (const target of importsOf(file, readFileSync(join(source, file), 'utf8')))
         if (layerOf(target) === layer && rankOf(target) > rankOf(file)) upward.push(`${file} imports ${target}`);

@@ -19,7 +19,7 @@ const entries = {
   server: 'server/serve',
   quorateutl: 'utl/quorateutl',
   quoratectl: 'ctl/quoratectl',
-  'etcd-files': 'ctl/cluster/migrate/etcd-files',
+  'etcd-files': 'migrate/etcd-files',
   'backup-reading': 'backup-reading',
   'quoratectl-v2': 'ctl-v2/quoratectl-v2',
 };

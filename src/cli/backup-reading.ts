@@ -17,7 +17,7 @@ import { makeScratchFolder, type ScratchFolder } from '../disk/offline/scratch-f
 import { diskWriteErrorOf } from '../disk/offline/tool-failure.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
-import { ProgressLine } from './utl/progress-line.js';
+import { ProgressLine } from './progress-line.js';
 
 export async function withRepository<T>(source: BackupSource, use: (repository: Repository) => Promise<T>): Promise<T> {
   const { place, s3, keyFile } = source;

@@ -4,6 +4,8 @@ import { honorNohup } from '../../host/process/signals.js';
 import { type Command, type Output, runCommand } from '../command-tree.js';
 import { completionCommand, handleCompletion } from '../completion.js';
 import { helpCommand } from '../help-command.js';
+import { migrateCommand } from '../migrate/migrate.js';
+import { reconcileCommand } from '../reconcile/reconcile.js';
 import { standardOutput } from '../standard-output.js';
 import { versionCommand } from '../version-command.js';
 import { authCommand } from './access/auth.js';
@@ -19,7 +21,6 @@ import { defragCommand } from './cluster/defrag.js';
 import { downgradeCommand } from './cluster/downgrade.js';
 import { endpointCommand } from './cluster/endpoint.js';
 import { memberCommand } from './cluster/member.js';
-import { migrateCommand } from './cluster/migrate.js';
 import { moveLeaderCommand } from './cluster/move-leader.js';
 import { snapshotCommand } from './cluster/snapshot.js';
 import { electCommand } from './concurrency/elect.js';
@@ -47,7 +48,6 @@ import { txnCommand } from './kv/txn.js';
 import { leaseCommand } from './lease/lease.js';
 import { makeMirrorCommand } from './mirror/make-mirror.js';
 import { offlineArguments } from './offline-commands.js';
-import { reconcileCommand } from './reconcile/reconcile.js';
 import { watchCommand } from './watch/watch.js';
 
 export const quoratectl: Command = {

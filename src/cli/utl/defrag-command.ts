@@ -11,9 +11,9 @@ import { rejectOnWriteFailure } from '../../disk/offline/tool-failure.js';
 import { defragment } from '../../disk/values/defragmentation.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
+import { ProgressLine } from '../progress-line.js';
 import { withRequirements } from './arguments.js';
 import { exitCode, fail } from './failure.js';
-import { ProgressLine } from './progress-line.js';
 import { withDataDir } from './stopped-directory.js';
 
 export const defragCommand: Command = {

@@ -15,8 +15,8 @@ import {
 } from '../../disk/offline/converted-directory.js';
 import type { Command, CommandFlag } from '../command-tree.js';
 import { bool, text } from '../flags.js';
+import { ProgressLine } from '../progress-line.js';
 import { exitCode, fail } from './failure.js';
-import { ProgressLine } from './progress-line.js';
 import { dataDirError, walDirFlag } from './stopped-directory.js';
 
 export const adoptCommand = convertCommand({

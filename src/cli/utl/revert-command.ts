@@ -6,9 +6,9 @@ import { parseVersion, type Version } from '../../cluster/version.js';
 import { exportAndMoveAside, finishRevert, nextRevertStep, revertStateOf } from '../../disk/offline/revert.js';
 import type { Command } from '../command-tree.js';
 import { text } from '../flags.js';
+import { ProgressLine } from '../progress-line.js';
 import { withRequirements } from './arguments.js';
 import { exitCode, fail } from './failure.js';
-import { ProgressLine } from './progress-line.js';
 import { dataDirFlag, withDataDir } from './stopped-directory.js';
 
 export const revertCommand: Command = {

@@ -10,9 +10,9 @@ import { type RescueResult, rescue } from '../../disk/offline/rescue.js';
 import { diskWriteErrorOf } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
 import { bool } from '../flags.js';
+import { ProgressLine } from '../progress-line.js';
 import { reportOfOutput } from '../standard-output.js';
 import { exitCode, fail } from './failure.js';
-import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
 
 export const saveCommand: Command = {

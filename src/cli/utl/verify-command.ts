@@ -7,8 +7,8 @@ import type { Finding } from '../../disk/offline/verify/findings.js';
 import { type VerifyReport, verify } from '../../disk/offline/verify/verify.js';
 import { catalogIn } from '../../disk/values/catalog-entries.js';
 import type { Command } from '../command-tree.js';
+import { ProgressLine } from '../progress-line.js';
 import { exitCode, fail } from './failure.js';
-import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
 
 export const verifyCommand: Command = {

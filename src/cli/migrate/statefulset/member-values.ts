@@ -1,7 +1,7 @@
 /** Derives the chart's values from etcd's settings. Settings with no matching chart value are forwarded unchanged. */
 import { posix } from 'node:path';
-import type { Config } from '../../../../server/options.js';
-import { autoCompactionOf, isDurationAsRevisions } from '../../../../server/settings/auto-compaction.js';
+import type { Config } from '../../server/options.js';
+import { autoCompactionOf, isDurationAsRevisions } from '../../server/settings/auto-compaction.js';
 import { type Finding, note, obstacle } from '../findings.js';
 import type { EnvEntry, Mount } from './objects.js';
 import { hasSeparateWal } from './rollback-target.js';

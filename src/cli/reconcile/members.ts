@@ -5,14 +5,14 @@
 
 import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { idToHex, type MemberId } from '../../../base/ids.js';
-import { visibleText } from '../../../base/text/visible-text.js';
-import type { Member } from '../../../client/admin/cluster.js';
-import { EtcdError } from '../../../client/errors.js';
-import type { Etcd } from '../../../client/etcd.js';
-import { quorumOf } from '../../../cluster/readiness.js';
-import { exitCode, Failure } from '../failure.js';
-import type { Session } from '../session.js';
+import { idToHex, type MemberId } from '../../base/ids.js';
+import { visibleText } from '../../base/text/visible-text.js';
+import type { Member } from '../../client/admin/cluster.js';
+import { EtcdError } from '../../client/errors.js';
+import type { Etcd } from '../../client/etcd.js';
+import { quorumOf } from '../../cluster/readiness.js';
+import { exitCode, Failure } from '../ctl/failure.js';
+import type { Session } from '../ctl/session.js';
 import { replicasOf } from './api-server.js';
 import { retryUntilDone } from './retry.js';
 

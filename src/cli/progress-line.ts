@@ -1,7 +1,7 @@
 /** A progress indicator on one terminal line. It appears after a second, and only if stderr is a terminal. */
 import { writeSync } from 'node:fs';
-import { printBytes } from '../../base/text/go-text.js';
-import type { Progress } from '../../disk/offline/verify/findings.js';
+import { printBytes } from '../base/text/go-text.js';
+import type { Progress } from '../disk/offline/verify/findings.js';
 
 const initialDelayMs = 1000;
 const intervalMs = 100;

@@ -3,14 +3,14 @@
  * succeeds only once a fresh read of the cluster matches the file.
  */
 import { randomUUID } from 'node:crypto';
-import { visibleText } from '../../../base/text/visible-text.js';
-import { Auth } from '../../../client/admin/auth.js';
-import type { Caller } from '../../../client/caller.js';
-import { EtcdError } from '../../../client/errors.js';
-import { authService } from '../../../gen/api.js';
-import { openChannel } from '../connect.js';
-import { badArguments, exitCode, Failure } from '../failure.js';
-import type { Session } from '../session.js';
+import { visibleText } from '../../base/text/visible-text.js';
+import { Auth } from '../../client/admin/auth.js';
+import type { Caller } from '../../client/caller.js';
+import { EtcdError } from '../../client/errors.js';
+import { authService } from '../../gen/api.js';
+import { openChannel } from '../ctl/connect.js';
+import { badArguments, exitCode, Failure } from '../ctl/failure.js';
+import type { Session } from '../ctl/session.js';
 import { retryUntilDone } from './retry.js';
 import {
   type Change,

@@ -1,16 +1,16 @@
 /** `quoratectl migrate`: checks and finalizes a migration from etcd to Quorate. */
 
-import { visibleText } from '../../../base/text/visible-text.js';
-import { apiVersion } from '../../../base/version.js';
-import { finalizeAction, shortVersion } from '../../../cluster/version.js';
-import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
-import type { Command } from '../../command-tree.js';
-import { text, texts } from '../../flags.js';
-import { connectionFlagsOf } from '../context/connection-flags.js';
-import { fetchMemberInfo, findMembers } from '../diagnostics/member-info.js';
-import { badArguments, exitCode, Failure } from '../failure.js';
-import { groups } from '../groups.js';
-import { inSession, type Session } from '../session.js';
+import { visibleText } from '../../base/text/visible-text.js';
+import { apiVersion } from '../../base/version.js';
+import { finalizeAction, shortVersion } from '../../cluster/version.js';
+import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../gen/api.js';
+import type { Command } from '../command-tree.js';
+import { connectionFlagsOf } from '../ctl/context/connection-flags.js';
+import { fetchMemberInfo, findMembers } from '../ctl/diagnostics/member-info.js';
+import { badArguments, exitCode, Failure } from '../ctl/failure.js';
+import { groups } from '../ctl/groups.js';
+import { inSession, type Session } from '../ctl/session.js';
+import { text, texts } from '../flags.js';
 
 const timeoutMs = 2000;
 const targetVersion = shortVersion(apiVersion);
@@ -67,7 +67,7 @@ It exits with 0 if the cluster is ready, 1 if something blocks the migration, an
     text('etcd-version', 'Require that the members of etcd run this version, such as 3.5'),
     text('password-file', 'Read the password of --user from this file'),
   ],
-  run: inSession(async (session) => (await import('./migrate/check.js')).check(session)),
+  run: inSession(async (session) => (await import('./check.js')).check(session)),
 };
 
 const statefulSetCommand: Command = {
@@ -98,7 +98,7 @@ The flags --old-values, --move-to and --return-to serve later steps. See docs/ho
     text('old-statefulset', 'For --return-to, the file with the StatefulSet as it was before the move'),
     texts('accept', 'For --return-to, the fields that the old chart may change'),
   ],
-  run: inSession(async (session) => (await import('./migrate/check.js')).checkStatefulSet(session)),
+  run: inSession(async (session) => (await import('./check.js')).checkStatefulSet(session)),
 };
 
 export const migrateCommand: Command = {

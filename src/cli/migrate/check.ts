@@ -1,20 +1,20 @@
 /** The implementation of `quoratectl migrate check`, loaded on demand. */
 
 import { readFileSync } from 'node:fs';
-import { errorText } from '../../../../base/error-text.js';
-import { idToHex } from '../../../../base/ids.js';
-import { fieldOf } from '../../../../base/text/json.js';
-import { readJson } from '../../../../base/text/json-file.js';
-import { withoutCredentials } from '../../../../base/text/redact.js';
-import { decodeTextFile } from '../../../../base/text/text-file.js';
-import { visibleText } from '../../../../base/text/visible-text.js';
-import { shortVersion } from '../../../../cluster/version.js';
-import { openBundle } from '../../../bundle.js';
-import { colored } from '../../color.js';
-import { addFlagsToAdvice, connectionFlagsOf } from '../../context/connection-flags.js';
-import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, isExpected } from '../../failure.js';
-import type { Session } from '../../session.js';
-import { readInput } from '../../stdin.js';
+import { errorText } from '../../base/error-text.js';
+import { idToHex } from '../../base/ids.js';
+import { fieldOf } from '../../base/text/json.js';
+import { readJson } from '../../base/text/json-file.js';
+import { withoutCredentials } from '../../base/text/redact.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
+import { visibleText } from '../../base/text/visible-text.js';
+import { shortVersion } from '../../cluster/version.js';
+import { openBundle } from '../bundle.js';
+import { colored } from '../ctl/color.js';
+import { addFlagsToAdvice, connectionFlagsOf } from '../ctl/context/connection-flags.js';
+import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, isExpected } from '../ctl/failure.js';
+import type { Session } from '../ctl/session.js';
+import { readInput } from '../ctl/stdin.js';
 import { type CheckResult, type Cluster, clusterFindings, type Finding, unchecked, v2Findings } from './findings.js';
 import type { MemberFlags } from './member-flags.js';
 import { examineCluster } from './running-cluster.js';

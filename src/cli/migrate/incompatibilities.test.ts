@@ -2,9 +2,9 @@
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { olderEtcdFindings as ofDoctor, requiredUpgradeFor } from '../../../../diagnosis/older-etcd.js';
-import { InternalRaftRequestSchema } from '../../../../gen/etcdserverpb/raft_internal_pb.js';
-import { entryType } from '../../../../wire/raftpb/types.js';
+import { olderEtcdFindings as ofDoctor, requiredUpgradeFor } from '../../diagnosis/older-etcd.js';
+import { InternalRaftRequestSchema } from '../../gen/etcdserverpb/raft_internal_pb.js';
+import { entryType } from '../../wire/raftpb/types.js';
 import { olderEtcdFindings, unappliedFindings } from './incompatibilities.js';
 
 const running = (...versions: string[]) => versions.map((version, i) => ({ name: `m${i + 1}`, version }));

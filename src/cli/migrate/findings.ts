@@ -1,13 +1,13 @@
 /** The findings of `migrate check`, and the checks that apply to both running clusters and stopped members. */
 
-import { quotaAdvice } from '../../../../apply/quota.js';
-import { idToHex } from '../../../../base/ids.js';
-import { printBytes } from '../../../../base/text/go-text.js';
-import { shellCommand } from '../../../../base/text/shell-word.js';
-import { joinableVersionMin } from '../../../../base/version.js';
-import { compareVersions, parseVersion, shortVersion } from '../../../../cluster/version.js';
-import { keyBytesMax } from '../../../../formats/bolt/format.js';
-import { grantedBytesMax } from '../../../../rpc/auth-limits.js';
+import { quotaAdvice } from '../../apply/quota.js';
+import { idToHex } from '../../base/ids.js';
+import { printBytes } from '../../base/text/go-text.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import { joinableVersionMin } from '../../base/version.js';
+import { compareVersions, parseVersion, shortVersion } from '../../cluster/version.js';
+import { keyBytesMax } from '../../formats/bolt/format.js';
+import { grantedBytesMax } from '../../rpc/auth-limits.js';
 
 export interface Finding {
   /** An `obstacle` blocks the migration. `unchecked` means that a check could not run. */

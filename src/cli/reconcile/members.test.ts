@@ -1,8 +1,8 @@
 // Proves: from any member list, `reconcile members` removes exactly the surplus pods, and a second run removes nothing.
 import { deepEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Random } from '../../../base/random.js';
-import type { Etcd } from '../../../client/etcd.js';
+import { Random } from '../../base/random.js';
+import type { Etcd } from '../../client/etcd.js';
 import { ordinalOf, podsToKeep, removeSurplus } from './members.js';
 
 test('the member list ends as the StatefulSet says, even if a removal has no effect', async () => {

@@ -1,12 +1,12 @@
 /** Findings about what etcd and Quorate would apply or read differently. */
-import { requestField } from '../../../../apply/request-field.js';
-import { isAmbiguousHash } from '../../../../auth/logged-hash.js';
-import { displayName } from '../../../../auth/name-map.js';
-import { membersWithout, requiredUpgradeFor } from '../../../../diagnosis/older-etcd.js';
-import { AuthUserAddRequestSchema, AuthUserChangePasswordRequestSchema } from '../../../../gen/etcdserverpb/rpc_pb.js';
-import { requestIn } from '../../../../member/records/etcd-membership.js';
-import { decodeGenerated, withRawText } from '../../../../wire/messages/generated.js';
-import type { Entry } from '../../../../wire/raftpb/types.js';
+import { requestField } from '../../apply/request-field.js';
+import { isAmbiguousHash } from '../../auth/logged-hash.js';
+import { displayName } from '../../auth/name-map.js';
+import { membersWithout, requiredUpgradeFor } from '../../diagnosis/older-etcd.js';
+import { AuthUserAddRequestSchema, AuthUserChangePasswordRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { requestIn } from '../../member/records/etcd-membership.js';
+import { decodeGenerated, withRawText } from '../../wire/messages/generated.js';
+import type { Entry } from '../../wire/raftpb/types.js';
 import { type Finding, note, obstacle, unchecked } from './findings.js';
 
 type Versions = Parameters<typeof membersWithout>[1];

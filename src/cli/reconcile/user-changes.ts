@@ -1,6 +1,6 @@
 /** Computes the changes that make a cluster's roles and users match a file. */
-import { type Bytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
-import { PermissionType } from '../../../gen/api.js';
+import { type Bytes, concatBytes, equalBytes, noBytes } from '../../base/bytes.js';
+import { PermissionType } from '../../gen/api.js';
 
 /** A permission as the server stores it. Ranges are compared as bytes, because decoding to text is lossy. */
 export interface Grant {

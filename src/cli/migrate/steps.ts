@@ -1,9 +1,9 @@
 /** Builds the migration steps for a cluster. `docs/how-to/moving.md` explains them and the alternatives. */
 
 import { join } from 'node:path';
-import { shellCommand } from '../../../../base/text/shell-word.js';
-import { apiVersion, joinableVersionMin } from '../../../../base/version.js';
-import { shortVersion, unfinalizedVersion } from '../../../../cluster/version.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import { apiVersion, joinableVersionMin } from '../../base/version.js';
+import { shortVersion, unfinalizedVersion } from '../../cluster/version.js';
 import { type Cluster, isOlder, type MigratingMember, needsUpgrade } from './findings.js';
 
 /** An instruction, followed by its commands. */

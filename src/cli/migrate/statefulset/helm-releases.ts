@@ -3,7 +3,7 @@
  * because `helm get` shows only the last revision, even if that has failed.
  */
 import { gunzipSync } from 'node:zlib';
-import { shellCommand } from '../../../../../base/text/shell-word.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
 import { isQuorateOwned, parseManifest, printYaml } from './manifest.js';
 import type { KubernetesObject, ObjectOf, Objects } from './objects.js';

@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { connect } from '../../../client/connect.js';
-import { startTestedMember } from '../../../host/fixtures/member.js';
-import { outcomeOf } from '../../fixtures/outcome.js';
-import { run } from '../quoratectl.js';
+import { connect } from '../../client/connect.js';
+import { startTestedMember } from '../../host/fixtures/member.js';
+import { run } from '../ctl/quoratectl.js';
+import { outcomeOf } from '../fixtures/outcome.js';
 import { ordinalOf } from './members.js';
 
 async function setUp(t: TestContext) {

@@ -2,15 +2,15 @@
 
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { noBytes } from '../../../base/bytes.js';
-import { errorText } from '../../../base/error-text.js';
-import { type JsonPath, lineOfPath, readJson } from '../../../base/text/json-file.js';
-import { decodeTextFile } from '../../../base/text/text-file.js';
-import { spanOf } from '../../../client/kv/keys.js';
-import { keyBytesMax } from '../../../formats/bolt/format.js';
-import { PermissionType } from '../../../gen/api.js';
-import { badArguments } from '../failure.js';
-import { type HasOutput, readPasswordFile } from '../passwords.js';
+import { noBytes } from '../../base/bytes.js';
+import { errorText } from '../../base/error-text.js';
+import { type JsonPath, lineOfPath, readJson } from '../../base/text/json-file.js';
+import { decodeTextFile } from '../../base/text/text-file.js';
+import { spanOf } from '../../client/kv/keys.js';
+import { keyBytesMax } from '../../formats/bolt/format.js';
+import { PermissionType } from '../../gen/api.js';
+import { badArguments } from '../ctl/failure.js';
+import { type HasOutput, readPasswordFile } from '../ctl/passwords.js';
 import { type DesiredRole, type DesiredState, type DesiredUser, type Grant, isSameRange } from './user-changes.js';
 
 export function readUsersFile(session: HasOutput, path: string): DesiredState {

@@ -1,8 +1,8 @@
 /** YAML as Helm reads and writes it. That is version 1.1, where `yes` and `no` are booleans unless they are quoted. */
 
 import type * as Yaml from 'yaml';
-import { finish } from '../../../../../base/tasks/work.js';
-import { loadYaml, readYaml } from '../../../../../host/yaml-reader.js';
+import { finish } from '../../../base/tasks/work.js';
+import { loadYaml, readYaml } from '../../../host/yaml-reader.js';
 import { type KubernetesObject, Objects } from './objects.js';
 
 /** Quotes all strings except plain words, because Helm parses more words as numbers than the standard does. */

@@ -3,7 +3,7 @@
  * the chart renders with the one that ran, so it does not matter how a difference came about: by `kubectl`, by
  * `--reuse-values`, or by another version of the chart.
  */
-import { shellWord } from '../../../../../base/text/shell-word.js';
+import { shellWord } from '../../../base/text/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
 import { type Difference, differences } from './differences.js';
 import { objectsOfOldRelease } from './helm-releases.js';

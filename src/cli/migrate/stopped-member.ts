@@ -2,42 +2,42 @@
 
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
-import { AlarmStore } from '../../../../apply/alarm-store.js';
-import { quotaBytesOf } from '../../../../apply/quota.js';
-import { AuthStore } from '../../../../auth/store.js';
-import { text } from '../../../../base/bytes.js';
-import { errorText } from '../../../../base/error-text.js';
-import { idToHex } from '../../../../base/ids.js';
-import { Unservable } from '../../../../base/storage/unservable.js';
-import { printBytes } from '../../../../base/text/go-text.js';
-import { shellCommand } from '../../../../base/text/shell-word.js';
-import { apiVersion, minClusterVersion } from '../../../../base/version.js';
-import { MembershipStore } from '../../../../cluster/store.js';
-import { shortVersion } from '../../../../cluster/version.js';
-import { databaseIn, isGoDataDir } from '../../../../disk/data-dir/go-data-dir.js';
-import { logFolderOf, snapFolderOf } from '../../../../disk/data-dir/layout.js';
-import { newestSnapshot, openStoppedLog, snapshotAt } from '../../../../disk/offline/stopped-log.js';
-import { verify } from '../../../../disk/offline/verify/verify.js';
-import { DatabaseFile } from '../../../../disk/snapshot/database-file.js';
-import { freeBytesOf } from '../../../../disk/values/held-files.js';
-import { identityOf } from '../../../../disk/wal/member-log.js';
-import { logExists } from '../../../../disk/wal/wal.js';
-import { BoltFile } from '../../../../formats/bolt/bolt-file.js';
-import type { OpenedWal } from '../../../../formats/wal/open.js';
-import { AlarmType } from '../../../../gen/api.js';
-import { migrateV2Store } from '../../../../member/log/old-v2-store.js';
+import { AlarmStore } from '../../apply/alarm-store.js';
+import { quotaBytesOf } from '../../apply/quota.js';
+import { AuthStore } from '../../auth/store.js';
+import { text } from '../../base/bytes.js';
+import { errorText } from '../../base/error-text.js';
+import { idToHex } from '../../base/ids.js';
+import { Unservable } from '../../base/storage/unservable.js';
+import { printBytes } from '../../base/text/go-text.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import { apiVersion, minClusterVersion } from '../../base/version.js';
+import { MembershipStore } from '../../cluster/store.js';
+import { shortVersion } from '../../cluster/version.js';
+import { databaseIn, isGoDataDir } from '../../disk/data-dir/go-data-dir.js';
+import { logFolderOf, snapFolderOf } from '../../disk/data-dir/layout.js';
+import { newestSnapshot, openStoppedLog, snapshotAt } from '../../disk/offline/stopped-log.js';
+import { verify } from '../../disk/offline/verify/verify.js';
+import { DatabaseFile } from '../../disk/snapshot/database-file.js';
+import { freeBytesOf } from '../../disk/values/held-files.js';
+import { identityOf } from '../../disk/wal/member-log.js';
+import { logExists } from '../../disk/wal/wal.js';
+import { BoltFile } from '../../formats/bolt/bolt-file.js';
+import type { OpenedWal } from '../../formats/wal/open.js';
+import { AlarmType } from '../../gen/api.js';
+import { migrateV2Store } from '../../member/log/old-v2-store.js';
 import {
   type EtcdHistory,
   hasV2ClientData,
   reconcileMembers,
   replayMembers,
   withoutRejectedLearners,
-} from '../../../../member/records/etcd-membership.js';
-import { loadMembers } from '../../../../member/records/recorded-members.js';
-import { appliedKey, buckets, readRecordedNumber } from '../../../../mvcc/buckets.js';
-import { MemoryValues } from '../../../../mvcc/memory-values.js';
-import { decodeRawText, hasRawBytes } from '../../../../wire/proto/raw-text.js';
-import { dataDirError } from '../../../utl/stopped-directory.js';
+} from '../../member/records/etcd-membership.js';
+import { loadMembers } from '../../member/records/recorded-members.js';
+import { appliedKey, buckets, readRecordedNumber } from '../../mvcc/buckets.js';
+import { MemoryValues } from '../../mvcc/memory-values.js';
+import { decodeRawText, hasRawBytes } from '../../wire/proto/raw-text.js';
+import { dataDirError } from '../utl/stopped-directory.js';
 import {
   accountFindings,
   type CheckResult,

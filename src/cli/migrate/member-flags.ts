@@ -1,7 +1,7 @@
 /** Checks how Quorate would treat etcd's flags, environment variables and configuration file. */
 import { basename } from 'node:path';
-import type { Config } from '../../../server/options.js';
-import { checkOptions } from '../../../server/validation/check-options.js';
+import type { Config } from '../server/options.js';
+import { checkOptions } from '../server/validation/check-options.js';
 import { type Finding, note, obstacle } from './findings.js';
 
 export interface MemberFlags {

@@ -1,5 +1,5 @@
 /** The etcd that the pods roll back to: its version, and a pod template that runs exactly that version. */
-import { shellCommand } from '../../../../../base/text/shell-word.js';
+import { shellCommand } from '../../../base/text/shell-word.js';
 import { type Finding, note, obstacle } from '../findings.js';
 import type { Workload } from './workload.js';
 

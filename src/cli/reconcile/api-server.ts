@@ -1,13 +1,13 @@
 /** Reads from the Kubernetes API server, using this pod's service account. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { joinHostPort } from '../../../base/addresses/ip.js';
-import { errorText } from '../../../base/error-text.js';
-import { silentLogger } from '../../../base/logger.js';
-import { parseJson } from '../../../base/text/json.js';
-import { request } from '../../../net/http-client.js';
-import { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { exitCode, Failure } from '../failure.js';
+import { joinHostPort } from '../../base/addresses/ip.js';
+import { errorText } from '../../base/error-text.js';
+import { silentLogger } from '../../base/logger.js';
+import { parseJson } from '../../base/text/json.js';
+import { request } from '../../net/http-client.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { exitCode, Failure } from '../ctl/failure.js';
 
 const accountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** The timeout of each attempt. A Job requests little CPU, so on a busy node even its TLS handshake can take seconds. */

@@ -5,9 +5,9 @@
  * With the MaxUnavailableStatefulSet feature gate, Kubernetes stops a ready pod only if all others are ready. The gate
  * is on in 1.35.0 to 1.35.3 (which wait for unready pods) and from 1.37 (which replaces them first).
  */
-import { quorumOf } from '../../../cluster/readiness.js';
-import { exitCode, Failure } from '../failure.js';
-import type { Session } from '../session.js';
+import { quorumOf } from '../../cluster/readiness.js';
+import { exitCode, Failure } from '../ctl/failure.js';
+import type { Session } from '../ctl/session.js';
 import { configMapData, isPodReady, type RolloutConfig, replicasOf, rolloutConfigOf } from './api-server.js';
 
 /** A check that takes longer than this is repeated once, because its result may be stale. */

@@ -1,8 +1,8 @@
 /** The settings that etcd has in the first pod of a StatefulSet, from its container's variables and arguments. */
 import { posix } from 'node:path';
-import { oldFlags } from '../../../../server/options/old-options.js';
-import { anyOption, environmentName, optionNames } from '../../../../server/options.js';
-import { scanServerFlags } from '../../../../server/sources/command-line.js';
+import { oldFlags } from '../../server/options/old-options.js';
+import { anyOption, environmentName, optionNames } from '../../server/options.js';
+import { scanServerFlags } from '../../server/sources/command-line.js';
 import { type Finding, obstacle, unchecked } from '../findings.js';
 import type { EnvEntry } from './objects.js';
 import type { Workload } from './workload.js';

@@ -1,7 +1,7 @@
 // Proves: while a permission is replaced, its keys are covered at every step, and no other key is.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { text, utf8 } from '../../../base/bytes.js';
+import { text, utf8 } from '../../base/bytes.js';
 import { changesFor, type Grant, isSameRange } from './user-changes.js';
 
 const grantOf = (key: string, end: string, permType: Grant['permType']): Grant => ({

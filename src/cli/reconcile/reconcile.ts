@@ -1,8 +1,8 @@
 /** `quoratectl reconcile`: the Helm chart's hooks. They cannot be scripts, because the image has no shell. */
-import type { Command } from '../../command-tree.js';
-import { bool, duration, text, uint } from '../../flags.js';
-import { groups } from '../groups.js';
-import { inSession } from '../session.js';
+import type { Command } from '../command-tree.js';
+import { groups } from '../ctl/groups.js';
+import { inSession } from '../ctl/session.js';
+import { bool, duration, text, uint } from '../flags.js';
 
 const sharedFlags = [
   text('root-password-file', 'Log in as root with the password in this file, if auth is enabled'),

@@ -1,25 +1,25 @@
 /** Examines a running cluster for `migrate check`, using read-only requests. */
 
-import { quotaBytesDefault } from '../../../../apply/quota.js';
-import { errorText } from '../../../../base/error-text.js';
-import { silentLogger } from '../../../../base/logger.js';
-import { fieldOf, parseJson } from '../../../../base/text/json.js';
-import { shellCommand } from '../../../../base/text/shell-word.js';
-import { minClusterVersion } from '../../../../base/version.js';
-import { compareVersions, parseVersion, shortVersion, versionText } from '../../../../cluster/version.js';
-import { authService } from '../../../../gen/api.js';
-import { get, type HttpClientResponse } from '../../../../net/http-client.js';
-import { SecureDialing } from '../../../../net/tls/secure-dialing.js';
-import { errors } from '../../../../wire/errors.js';
-import { decodeFailure, failureText } from '../../../../wire/proto/failure.js';
-import { securityOf } from '../../connect.js';
-import { hasAuthOnOlderEtcd } from '../../diagnostics/auth-status.js';
-import { compareData } from '../../diagnostics/data-comparison.js';
-import { diagnose } from '../../diagnostics/diagnosis.js';
-import { fetchMemberInfo, findMembers, type MemberInfo } from '../../diagnostics/member-info.js';
-import { goErrorText, isExpected } from '../../failure.js';
-import { fetchMetrics } from '../../metrics.js';
-import type { Session } from '../../session.js';
+import { quotaBytesDefault } from '../../apply/quota.js';
+import { errorText } from '../../base/error-text.js';
+import { silentLogger } from '../../base/logger.js';
+import { fieldOf, parseJson } from '../../base/text/json.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import { minClusterVersion } from '../../base/version.js';
+import { compareVersions, parseVersion, shortVersion, versionText } from '../../cluster/version.js';
+import { authService } from '../../gen/api.js';
+import { get, type HttpClientResponse } from '../../net/http-client.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
+import { errors } from '../../wire/errors.js';
+import { decodeFailure, failureText } from '../../wire/proto/failure.js';
+import { securityOf } from '../ctl/connect.js';
+import { hasAuthOnOlderEtcd } from '../ctl/diagnostics/auth-status.js';
+import { compareData } from '../ctl/diagnostics/data-comparison.js';
+import { diagnose } from '../ctl/diagnostics/diagnosis.js';
+import { fetchMemberInfo, findMembers, type MemberInfo } from '../ctl/diagnostics/member-info.js';
+import { goErrorText, isExpected } from '../ctl/failure.js';
+import { fetchMetrics } from '../ctl/metrics.js';
+import type { Session } from '../ctl/session.js';
 import {
   accountFindings,
   type CheckResult,

@@ -1,12 +1,12 @@
 /** Retries a reconciliation until it succeeds. Each attempt rereads the cluster's state, so it is safe to fail halfway. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Caller } from '../../../client/caller.js';
-import { EtcdError } from '../../../client/errors.js';
-import { Etcd } from '../../../client/etcd.js';
-import { openChannel } from '../connect.js';
-import { badArguments, exitCode, Failure } from '../failure.js';
-import { readPasswordFile } from '../passwords.js';
-import type { Session } from '../session.js';
+import type { Caller } from '../../client/caller.js';
+import { EtcdError } from '../../client/errors.js';
+import { Etcd } from '../../client/etcd.js';
+import { openChannel } from '../ctl/connect.js';
+import { badArguments, exitCode, Failure } from '../ctl/failure.js';
+import { readPasswordFile } from '../ctl/passwords.js';
+import type { Session } from '../ctl/session.js';
 
 const pauseMs = 500;
 

@@ -28,7 +28,6 @@ export const numbered = (rows: readonly UnnumberedRow[]): FieldRow[] =>
 
 /** `T` is the type of the decoded message. */
 export interface Table<T> {
-  readonly name: string;
   /** A function, because messages contain each other. */
   readonly fields: () => readonly FieldRow[];
   /** Makes a message from the values of its fields, in their order. This is faster than setting them by name. */

@@ -17,7 +17,6 @@ export interface KeyValue {
   readonly lease: bigint;
 }
 export const KeyValue: Table<KeyValue> = {
-  name: 'mvccpb.KeyValue',
   fields: () => numbered([
     ['key', 'bytes'],
     ['createRevision', 'int'],
@@ -42,7 +41,6 @@ export interface Event {
   readonly prevKv?: KeyValue | undefined;
 }
 export const Event: Table<Event> = {
-  name: 'mvccpb.Event',
   fields: () => numbered([
     ['type', 'int'],
     ['kv', 'message', 'optional', KeyValue],
@@ -66,7 +64,6 @@ export interface UserAddOptions {
   readonly noPassword: boolean;
 }
 export const UserAddOptions: Table<UserAddOptions> = {
-  name: 'authpb.UserAddOptions',
   fields: () => numbered([
     ['noPassword', 'bool'],
   ]),
@@ -79,7 +76,6 @@ export interface User {
   readonly options?: UserAddOptions | undefined;
 }
 export const User: Table<User> = {
-  name: 'authpb.User',
   fields: () => numbered([
     ['name', 'bytes'],
     ['password', 'bytes'],
@@ -94,7 +90,6 @@ export interface Permission {
   readonly rangeEnd: Bytes;
 }
 export const Permission: Table<Permission> = {
-  name: 'authpb.Permission',
   fields: () => numbered([
     ['permType', 'int'],
     ['key', 'bytes'],
@@ -107,7 +102,6 @@ export interface Role {
   readonly keyPermission: readonly Permission[];
 }
 export const Role: Table<Role> = {
-  name: 'authpb.Role',
   fields: () => numbered([
     ['name', 'bytes'],
     ['keyPermission', 'message', 'list', Permission],
@@ -181,7 +175,6 @@ export interface ResponseHeader {
   readonly raftTerm: number;
 }
 export const ResponseHeader: Table<ResponseHeader> = {
-  name: 'etcdserverpb.ResponseHeader',
   fields: () => numbered([
     ['clusterId', 'uid'],
     ['memberId', 'uid'],
@@ -206,7 +199,6 @@ export interface RangeRequest {
   readonly maxCreateRevision: number;
 }
 export const RangeRequest: Table<RangeRequest> = {
-  name: 'etcdserverpb.RangeRequest',
   fields: () => numbered([
     ['key', 'bytes'],
     ['rangeEnd', 'bytes'],
@@ -231,7 +223,6 @@ export interface RangeResponse {
   readonly count: number;
 }
 export const RangeResponse: Table<RangeResponse> = {
-  name: 'etcdserverpb.RangeResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['kvs', 'message', 'list', KeyValue],
@@ -249,7 +240,6 @@ export interface PutRequest {
   readonly ignoreLease: boolean;
 }
 export const PutRequest: Table<PutRequest> = {
-  name: 'etcdserverpb.PutRequest',
   fields: () => numbered([
     ['key', 'bytes'],
     ['value', 'bytes'],
@@ -265,7 +255,6 @@ export interface PutResponse {
   readonly prevKv?: KeyValue | undefined;
 }
 export const PutResponse: Table<PutResponse> = {
-  name: 'etcdserverpb.PutResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['prevKv', 'message', 'optional', KeyValue],
@@ -278,7 +267,6 @@ export interface DeleteRangeRequest {
   readonly prevKv: boolean;
 }
 export const DeleteRangeRequest: Table<DeleteRangeRequest> = {
-  name: 'etcdserverpb.DeleteRangeRequest',
   fields: () => numbered([
     ['key', 'bytes'],
     ['rangeEnd', 'bytes'],
@@ -292,7 +280,6 @@ export interface DeleteRangeResponse {
   readonly prevKvs: readonly KeyValue[];
 }
 export const DeleteRangeResponse: Table<DeleteRangeResponse> = {
-  name: 'etcdserverpb.DeleteRangeResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['deleted', 'int'],
@@ -307,7 +294,6 @@ export interface RequestOp {
   readonly requestTxn?: TxnRequest | undefined;
 }
 export const RequestOp: Table<RequestOp> = {
-  name: 'etcdserverpb.RequestOp',
   fields: () => numbered([
     ['requestRange', 'message', 'optional', RangeRequest],
     ['requestPut', 'message', 'optional', PutRequest],
@@ -323,7 +309,6 @@ export interface ResponseOp {
   readonly responseTxn?: TxnResponse | undefined;
 }
 export const ResponseOp: Table<ResponseOp> = {
-  name: 'etcdserverpb.ResponseOp',
   fields: () => numbered([
     ['responseRange', 'message', 'optional', RangeResponse],
     ['responsePut', 'message', 'optional', PutResponse],
@@ -344,7 +329,6 @@ export interface Compare {
   readonly rangeEnd: Bytes;
 }
 export const Compare: Table<Compare> = {
-  name: 'etcdserverpb.Compare',
   fields: () => [
     ['result', 1, 'int', 'plain'],
     ['target', 2, 'int', 'plain'],
@@ -364,7 +348,6 @@ export interface TxnRequest {
   readonly failure: readonly RequestOp[];
 }
 export const TxnRequest: Table<TxnRequest> = {
-  name: 'etcdserverpb.TxnRequest',
   fields: () => numbered([
     ['compare', 'message', 'list', Compare],
     ['success', 'message', 'list', RequestOp],
@@ -378,7 +361,6 @@ export interface TxnResponse {
   readonly responses: readonly ResponseOp[];
 }
 export const TxnResponse: Table<TxnResponse> = {
-  name: 'etcdserverpb.TxnResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['succeeded', 'bool'],
@@ -391,7 +373,6 @@ export interface CompactionRequest {
   readonly physical: boolean;
 }
 export const CompactionRequest: Table<CompactionRequest> = {
-  name: 'etcdserverpb.CompactionRequest',
   fields: () => numbered([
     ['revision', 'int'],
     ['physical', 'bool'],
@@ -402,7 +383,6 @@ export interface CompactionResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const CompactionResponse: Table<CompactionResponse> = {
-  name: 'etcdserverpb.CompactionResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -411,7 +391,6 @@ export const CompactionResponse: Table<CompactionResponse> = {
 export interface HashRequest {
 }
 export const HashRequest: Table<HashRequest> = {
-  name: 'etcdserverpb.HashRequest',
   fields: () => [
   ],
 };
@@ -420,7 +399,6 @@ export interface HashKVRequest {
   readonly revision: number;
 }
 export const HashKVRequest: Table<HashKVRequest> = {
-  name: 'etcdserverpb.HashKVRequest',
   fields: () => numbered([
     ['revision', 'int'],
   ]),
@@ -433,7 +411,6 @@ export interface HashKVResponse {
   readonly hashRevision: number;
 }
 export const HashKVResponse: Table<HashKVResponse> = {
-  name: 'etcdserverpb.HashKVResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['hash', 'count'],
@@ -447,7 +424,6 @@ export interface HashResponse {
   readonly hash: number;
 }
 export const HashResponse: Table<HashResponse> = {
-  name: 'etcdserverpb.HashResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['hash', 'count'],
@@ -457,7 +433,6 @@ export const HashResponse: Table<HashResponse> = {
 export interface SnapshotRequest {
 }
 export const SnapshotRequest: Table<SnapshotRequest> = {
-  name: 'etcdserverpb.SnapshotRequest',
   fields: () => [
   ],
 };
@@ -469,7 +444,6 @@ export interface SnapshotResponse {
   readonly version: string;
 }
 export const SnapshotResponse: Table<SnapshotResponse> = {
-  name: 'etcdserverpb.SnapshotResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['remainingBytes', 'count'],
@@ -484,7 +458,6 @@ export interface WatchRequest {
   readonly progressRequest?: WatchProgressRequest | undefined;
 }
 export const WatchRequest: Table<WatchRequest> = {
-  name: 'etcdserverpb.WatchRequest',
   fields: () => numbered([
     ['createRequest', 'message', 'optional', WatchCreateRequest],
     ['cancelRequest', 'message', 'optional', WatchCancelRequest],
@@ -503,7 +476,6 @@ export interface WatchCreateRequest {
   readonly fragment: boolean;
 }
 export const WatchCreateRequest: Table<WatchCreateRequest> = {
-  name: 'etcdserverpb.WatchCreateRequest',
   fields: () => numbered([
     ['key', 'bytes'],
     ['rangeEnd', 'bytes'],
@@ -520,7 +492,6 @@ export interface WatchCancelRequest {
   readonly watchId: number;
 }
 export const WatchCancelRequest: Table<WatchCancelRequest> = {
-  name: 'etcdserverpb.WatchCancelRequest',
   fields: () => numbered([
     ['watchId', 'int'],
   ]),
@@ -529,7 +500,6 @@ export const WatchCancelRequest: Table<WatchCancelRequest> = {
 export interface WatchProgressRequest {
 }
 export const WatchProgressRequest: Table<WatchProgressRequest> = {
-  name: 'etcdserverpb.WatchProgressRequest',
   fields: () => [
   ],
 };
@@ -545,7 +515,6 @@ export interface WatchResponse {
   readonly events: readonly Event[];
 }
 export const WatchResponse: Table<WatchResponse> = {
-  name: 'etcdserverpb.WatchResponse',
   fields: () => [
     ['header', 1, 'message', 'optional', ResponseHeader],
     ['watchId', 2, 'int', 'plain'],
@@ -563,7 +532,6 @@ export interface LeaseGrantRequest {
   readonly ID: bigint;
 }
 export const LeaseGrantRequest: Table<LeaseGrantRequest> = {
-  name: 'etcdserverpb.LeaseGrantRequest',
   fields: () => numbered([
     ['TTL', 'int'],
     ['ID', 'id'],
@@ -577,7 +545,6 @@ export interface LeaseGrantResponse {
   readonly error: string;
 }
 export const LeaseGrantResponse: Table<LeaseGrantResponse> = {
-  name: 'etcdserverpb.LeaseGrantResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['ID', 'id'],
@@ -590,7 +557,6 @@ export interface LeaseRevokeRequest {
   readonly ID: bigint;
 }
 export const LeaseRevokeRequest: Table<LeaseRevokeRequest> = {
-  name: 'etcdserverpb.LeaseRevokeRequest',
   fields: () => numbered([
     ['ID', 'id'],
   ]),
@@ -600,7 +566,6 @@ export interface LeaseRevokeResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const LeaseRevokeResponse: Table<LeaseRevokeResponse> = {
-  name: 'etcdserverpb.LeaseRevokeResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -611,7 +576,6 @@ export interface LeaseCheckpoint {
   readonly remainingTTL: number;
 }
 export const LeaseCheckpoint: Table<LeaseCheckpoint> = {
-  name: 'etcdserverpb.LeaseCheckpoint',
   fields: () => numbered([
     ['ID', 'id'],
     ['remainingTTL', 'int'],
@@ -622,7 +586,6 @@ export interface LeaseCheckpointRequest {
   readonly checkpoints: readonly LeaseCheckpoint[];
 }
 export const LeaseCheckpointRequest: Table<LeaseCheckpointRequest> = {
-  name: 'etcdserverpb.LeaseCheckpointRequest',
   fields: () => numbered([
     ['checkpoints', 'message', 'list', LeaseCheckpoint],
   ]),
@@ -632,7 +595,6 @@ export interface LeaseCheckpointResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const LeaseCheckpointResponse: Table<LeaseCheckpointResponse> = {
-  name: 'etcdserverpb.LeaseCheckpointResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -642,7 +604,6 @@ export interface LeaseKeepAliveRequest {
   readonly ID: bigint;
 }
 export const LeaseKeepAliveRequest: Table<LeaseKeepAliveRequest> = {
-  name: 'etcdserverpb.LeaseKeepAliveRequest',
   fields: () => numbered([
     ['ID', 'id'],
   ]),
@@ -654,7 +615,6 @@ export interface LeaseKeepAliveResponse {
   readonly TTL: number;
 }
 export const LeaseKeepAliveResponse: Table<LeaseKeepAliveResponse> = {
-  name: 'etcdserverpb.LeaseKeepAliveResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['ID', 'id'],
@@ -667,7 +627,6 @@ export interface LeaseTimeToLiveRequest {
   readonly keys: boolean;
 }
 export const LeaseTimeToLiveRequest: Table<LeaseTimeToLiveRequest> = {
-  name: 'etcdserverpb.LeaseTimeToLiveRequest',
   fields: () => numbered([
     ['ID', 'id'],
     ['keys', 'bool'],
@@ -682,7 +641,6 @@ export interface LeaseTimeToLiveResponse {
   readonly keys: readonly Bytes[];
 }
 export const LeaseTimeToLiveResponse: Table<LeaseTimeToLiveResponse> = {
-  name: 'etcdserverpb.LeaseTimeToLiveResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['ID', 'id'],
@@ -695,7 +653,6 @@ export const LeaseTimeToLiveResponse: Table<LeaseTimeToLiveResponse> = {
 export interface LeaseLeasesRequest {
 }
 export const LeaseLeasesRequest: Table<LeaseLeasesRequest> = {
-  name: 'etcdserverpb.LeaseLeasesRequest',
   fields: () => [
   ],
 };
@@ -704,7 +661,6 @@ export interface LeaseStatus {
   readonly ID: bigint;
 }
 export const LeaseStatus: Table<LeaseStatus> = {
-  name: 'etcdserverpb.LeaseStatus',
   fields: () => numbered([
     ['ID', 'id'],
   ]),
@@ -715,7 +671,6 @@ export interface LeaseLeasesResponse {
   readonly leases: readonly LeaseStatus[];
 }
 export const LeaseLeasesResponse: Table<LeaseLeasesResponse> = {
-  name: 'etcdserverpb.LeaseLeasesResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['leases', 'message', 'list', LeaseStatus],
@@ -730,7 +685,6 @@ export interface Member {
   readonly isLearner: boolean;
 }
 export const Member: Table<Member> = {
-  name: 'etcdserverpb.Member',
   fields: () => numbered([
     ['ID', 'uid'],
     ['name', 'string'],
@@ -745,7 +699,6 @@ export interface MemberAddRequest {
   readonly isLearner: boolean;
 }
 export const MemberAddRequest: Table<MemberAddRequest> = {
-  name: 'etcdserverpb.MemberAddRequest',
   fields: () => numbered([
     ['peerURLs', 'string', 'list'],
     ['isLearner', 'bool'],
@@ -758,7 +711,6 @@ export interface MemberAddResponse {
   readonly members: readonly Member[];
 }
 export const MemberAddResponse: Table<MemberAddResponse> = {
-  name: 'etcdserverpb.MemberAddResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['member', 'message', 'optional', Member],
@@ -770,7 +722,6 @@ export interface MemberRemoveRequest {
   readonly ID: bigint;
 }
 export const MemberRemoveRequest: Table<MemberRemoveRequest> = {
-  name: 'etcdserverpb.MemberRemoveRequest',
   fields: () => numbered([
     ['ID', 'uid'],
   ]),
@@ -781,7 +732,6 @@ export interface MemberRemoveResponse {
   readonly members: readonly Member[];
 }
 export const MemberRemoveResponse: Table<MemberRemoveResponse> = {
-  name: 'etcdserverpb.MemberRemoveResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['members', 'message', 'list', Member],
@@ -793,7 +743,6 @@ export interface MemberUpdateRequest {
   readonly peerURLs: readonly string[];
 }
 export const MemberUpdateRequest: Table<MemberUpdateRequest> = {
-  name: 'etcdserverpb.MemberUpdateRequest',
   fields: () => numbered([
     ['ID', 'uid'],
     ['peerURLs', 'string', 'list'],
@@ -805,7 +754,6 @@ export interface MemberUpdateResponse {
   readonly members: readonly Member[];
 }
 export const MemberUpdateResponse: Table<MemberUpdateResponse> = {
-  name: 'etcdserverpb.MemberUpdateResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['members', 'message', 'list', Member],
@@ -816,7 +764,6 @@ export interface MemberListRequest {
   readonly linearizable: boolean;
 }
 export const MemberListRequest: Table<MemberListRequest> = {
-  name: 'etcdserverpb.MemberListRequest',
   fields: () => numbered([
     ['linearizable', 'bool'],
   ]),
@@ -827,7 +774,6 @@ export interface MemberListResponse {
   readonly members: readonly Member[];
 }
 export const MemberListResponse: Table<MemberListResponse> = {
-  name: 'etcdserverpb.MemberListResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['members', 'message', 'list', Member],
@@ -838,7 +784,6 @@ export interface MemberPromoteRequest {
   readonly ID: bigint;
 }
 export const MemberPromoteRequest: Table<MemberPromoteRequest> = {
-  name: 'etcdserverpb.MemberPromoteRequest',
   fields: () => numbered([
     ['ID', 'uid'],
   ]),
@@ -849,7 +794,6 @@ export interface MemberPromoteResponse {
   readonly members: readonly Member[];
 }
 export const MemberPromoteResponse: Table<MemberPromoteResponse> = {
-  name: 'etcdserverpb.MemberPromoteResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['members', 'message', 'list', Member],
@@ -859,7 +803,6 @@ export const MemberPromoteResponse: Table<MemberPromoteResponse> = {
 export interface DefragmentRequest {
 }
 export const DefragmentRequest: Table<DefragmentRequest> = {
-  name: 'etcdserverpb.DefragmentRequest',
   fields: () => [
   ],
 };
@@ -868,7 +811,6 @@ export interface DefragmentResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const DefragmentResponse: Table<DefragmentResponse> = {
-  name: 'etcdserverpb.DefragmentResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -878,7 +820,6 @@ export interface MoveLeaderRequest {
   readonly targetID: bigint;
 }
 export const MoveLeaderRequest: Table<MoveLeaderRequest> = {
-  name: 'etcdserverpb.MoveLeaderRequest',
   fields: () => numbered([
     ['targetID', 'uid'],
   ]),
@@ -888,7 +829,6 @@ export interface MoveLeaderResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const MoveLeaderResponse: Table<MoveLeaderResponse> = {
-  name: 'etcdserverpb.MoveLeaderResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -900,7 +840,6 @@ export interface AlarmRequest {
   readonly alarm: AlarmType;
 }
 export const AlarmRequest: Table<AlarmRequest> = {
-  name: 'etcdserverpb.AlarmRequest',
   fields: () => numbered([
     ['action', 'int'],
     ['memberID', 'uid'],
@@ -913,7 +852,6 @@ export interface AlarmMember {
   readonly alarm: AlarmType;
 }
 export const AlarmMember: Table<AlarmMember> = {
-  name: 'etcdserverpb.AlarmMember',
   fields: () => numbered([
     ['memberID', 'uid'],
     ['alarm', 'int'],
@@ -925,7 +863,6 @@ export interface AlarmResponse {
   readonly alarms: readonly AlarmMember[];
 }
 export const AlarmResponse: Table<AlarmResponse> = {
-  name: 'etcdserverpb.AlarmResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['alarms', 'message', 'list', AlarmMember],
@@ -937,7 +874,6 @@ export interface DowngradeRequest {
   readonly version: string;
 }
 export const DowngradeRequest: Table<DowngradeRequest> = {
-  name: 'etcdserverpb.DowngradeRequest',
   fields: () => numbered([
     ['action', 'int'],
     ['version', 'string'],
@@ -949,7 +885,6 @@ export interface DowngradeResponse {
   readonly version: string;
 }
 export const DowngradeResponse: Table<DowngradeResponse> = {
-  name: 'etcdserverpb.DowngradeResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['version', 'string'],
@@ -960,7 +895,6 @@ export interface DowngradeVersionTestRequest {
   readonly ver: string;
 }
 export const DowngradeVersionTestRequest: Table<DowngradeVersionTestRequest> = {
-  name: 'etcdserverpb.DowngradeVersionTestRequest',
   fields: () => numbered([
     ['ver', 'string'],
   ]),
@@ -969,7 +903,6 @@ export const DowngradeVersionTestRequest: Table<DowngradeVersionTestRequest> = {
 export interface StatusRequest {
 }
 export const StatusRequest: Table<StatusRequest> = {
-  name: 'etcdserverpb.StatusRequest',
   fields: () => [
   ],
 };
@@ -990,7 +923,6 @@ export interface StatusResponse {
   readonly downgradeInfo?: DowngradeInfo | undefined;
 }
 export const StatusResponse: Table<StatusResponse> = {
-  name: 'etcdserverpb.StatusResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['version', 'string'],
@@ -1013,7 +945,6 @@ export interface DowngradeInfo {
   readonly targetVersion: string;
 }
 export const DowngradeInfo: Table<DowngradeInfo> = {
-  name: 'etcdserverpb.DowngradeInfo',
   fields: () => numbered([
     ['enabled', 'bool'],
     ['targetVersion', 'string'],
@@ -1023,7 +954,6 @@ export const DowngradeInfo: Table<DowngradeInfo> = {
 export interface AuthEnableRequest {
 }
 export const AuthEnableRequest: Table<AuthEnableRequest> = {
-  name: 'etcdserverpb.AuthEnableRequest',
   fields: () => [
   ],
 };
@@ -1031,7 +961,6 @@ export const AuthEnableRequest: Table<AuthEnableRequest> = {
 export interface AuthDisableRequest {
 }
 export const AuthDisableRequest: Table<AuthDisableRequest> = {
-  name: 'etcdserverpb.AuthDisableRequest',
   fields: () => [
   ],
 };
@@ -1039,7 +968,6 @@ export const AuthDisableRequest: Table<AuthDisableRequest> = {
 export interface AuthStatusRequest {
 }
 export const AuthStatusRequest: Table<AuthStatusRequest> = {
-  name: 'etcdserverpb.AuthStatusRequest',
   fields: () => [
   ],
 };
@@ -1049,7 +977,6 @@ export interface AuthenticateRequest {
   readonly password: string;
 }
 export const AuthenticateRequest: Table<AuthenticateRequest> = {
-  name: 'etcdserverpb.AuthenticateRequest',
   fields: () => numbered([
     ['name', 'string'],
     ['password', 'string'],
@@ -1063,7 +990,6 @@ export interface AuthUserAddRequest {
   readonly hashedPassword: string;
 }
 export const AuthUserAddRequest: Table<AuthUserAddRequest> = {
-  name: 'etcdserverpb.AuthUserAddRequest',
   fields: () => numbered([
     ['name', 'string'],
     ['password', 'string'],
@@ -1076,7 +1002,6 @@ export interface AuthUserGetRequest {
   readonly name: string;
 }
 export const AuthUserGetRequest: Table<AuthUserGetRequest> = {
-  name: 'etcdserverpb.AuthUserGetRequest',
   fields: () => numbered([
     ['name', 'string'],
   ]),
@@ -1086,7 +1011,6 @@ export interface AuthUserDeleteRequest {
   readonly name: string;
 }
 export const AuthUserDeleteRequest: Table<AuthUserDeleteRequest> = {
-  name: 'etcdserverpb.AuthUserDeleteRequest',
   fields: () => numbered([
     ['name', 'string'],
   ]),
@@ -1098,7 +1022,6 @@ export interface AuthUserChangePasswordRequest {
   readonly hashedPassword: string;
 }
 export const AuthUserChangePasswordRequest: Table<AuthUserChangePasswordRequest> = {
-  name: 'etcdserverpb.AuthUserChangePasswordRequest',
   fields: () => numbered([
     ['name', 'string'],
     ['password', 'string'],
@@ -1111,7 +1034,6 @@ export interface AuthUserGrantRoleRequest {
   readonly role: string;
 }
 export const AuthUserGrantRoleRequest: Table<AuthUserGrantRoleRequest> = {
-  name: 'etcdserverpb.AuthUserGrantRoleRequest',
   fields: () => numbered([
     ['user', 'string'],
     ['role', 'string'],
@@ -1123,7 +1045,6 @@ export interface AuthUserRevokeRoleRequest {
   readonly role: string;
 }
 export const AuthUserRevokeRoleRequest: Table<AuthUserRevokeRoleRequest> = {
-  name: 'etcdserverpb.AuthUserRevokeRoleRequest',
   fields: () => numbered([
     ['name', 'string'],
     ['role', 'string'],
@@ -1134,7 +1055,6 @@ export interface AuthRoleAddRequest {
   readonly name: string;
 }
 export const AuthRoleAddRequest: Table<AuthRoleAddRequest> = {
-  name: 'etcdserverpb.AuthRoleAddRequest',
   fields: () => numbered([
     ['name', 'string'],
   ]),
@@ -1144,7 +1064,6 @@ export interface AuthRoleGetRequest {
   readonly role: string;
 }
 export const AuthRoleGetRequest: Table<AuthRoleGetRequest> = {
-  name: 'etcdserverpb.AuthRoleGetRequest',
   fields: () => numbered([
     ['role', 'string'],
   ]),
@@ -1153,7 +1072,6 @@ export const AuthRoleGetRequest: Table<AuthRoleGetRequest> = {
 export interface AuthUserListRequest {
 }
 export const AuthUserListRequest: Table<AuthUserListRequest> = {
-  name: 'etcdserverpb.AuthUserListRequest',
   fields: () => [
   ],
 };
@@ -1161,7 +1079,6 @@ export const AuthUserListRequest: Table<AuthUserListRequest> = {
 export interface AuthRoleListRequest {
 }
 export const AuthRoleListRequest: Table<AuthRoleListRequest> = {
-  name: 'etcdserverpb.AuthRoleListRequest',
   fields: () => [
   ],
 };
@@ -1170,7 +1087,6 @@ export interface AuthRoleDeleteRequest {
   readonly role: string;
 }
 export const AuthRoleDeleteRequest: Table<AuthRoleDeleteRequest> = {
-  name: 'etcdserverpb.AuthRoleDeleteRequest',
   fields: () => numbered([
     ['role', 'string'],
   ]),
@@ -1181,7 +1097,6 @@ export interface AuthRoleGrantPermissionRequest {
   readonly perm?: Permission | undefined;
 }
 export const AuthRoleGrantPermissionRequest: Table<AuthRoleGrantPermissionRequest> = {
-  name: 'etcdserverpb.AuthRoleGrantPermissionRequest',
   fields: () => numbered([
     ['name', 'string'],
     ['perm', 'message', 'optional', Permission],
@@ -1194,7 +1109,6 @@ export interface AuthRoleRevokePermissionRequest {
   readonly rangeEnd: Bytes;
 }
 export const AuthRoleRevokePermissionRequest: Table<AuthRoleRevokePermissionRequest> = {
-  name: 'etcdserverpb.AuthRoleRevokePermissionRequest',
   fields: () => numbered([
     ['role', 'string'],
     ['key', 'bytes'],
@@ -1206,7 +1120,6 @@ export interface AuthEnableResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthEnableResponse: Table<AuthEnableResponse> = {
-  name: 'etcdserverpb.AuthEnableResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1216,7 +1129,6 @@ export interface AuthDisableResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthDisableResponse: Table<AuthDisableResponse> = {
-  name: 'etcdserverpb.AuthDisableResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1228,7 +1140,6 @@ export interface AuthStatusResponse {
   readonly authRevision: number;
 }
 export const AuthStatusResponse: Table<AuthStatusResponse> = {
-  name: 'etcdserverpb.AuthStatusResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['enabled', 'bool'],
@@ -1241,7 +1152,6 @@ export interface AuthenticateResponse {
   readonly token: string;
 }
 export const AuthenticateResponse: Table<AuthenticateResponse> = {
-  name: 'etcdserverpb.AuthenticateResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['token', 'string'],
@@ -1252,7 +1162,6 @@ export interface AuthUserAddResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthUserAddResponse: Table<AuthUserAddResponse> = {
-  name: 'etcdserverpb.AuthUserAddResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1263,7 +1172,6 @@ export interface AuthUserGetResponse {
   readonly roles: readonly string[];
 }
 export const AuthUserGetResponse: Table<AuthUserGetResponse> = {
-  name: 'etcdserverpb.AuthUserGetResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['roles', 'string', 'list'],
@@ -1274,7 +1182,6 @@ export interface AuthUserDeleteResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthUserDeleteResponse: Table<AuthUserDeleteResponse> = {
-  name: 'etcdserverpb.AuthUserDeleteResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1284,7 +1191,6 @@ export interface AuthUserChangePasswordResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthUserChangePasswordResponse: Table<AuthUserChangePasswordResponse> = {
-  name: 'etcdserverpb.AuthUserChangePasswordResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1294,7 +1200,6 @@ export interface AuthUserGrantRoleResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthUserGrantRoleResponse: Table<AuthUserGrantRoleResponse> = {
-  name: 'etcdserverpb.AuthUserGrantRoleResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1304,7 +1209,6 @@ export interface AuthUserRevokeRoleResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthUserRevokeRoleResponse: Table<AuthUserRevokeRoleResponse> = {
-  name: 'etcdserverpb.AuthUserRevokeRoleResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1314,7 +1218,6 @@ export interface AuthRoleAddResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthRoleAddResponse: Table<AuthRoleAddResponse> = {
-  name: 'etcdserverpb.AuthRoleAddResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1325,7 +1228,6 @@ export interface AuthRoleGetResponse {
   readonly perm: readonly Permission[];
 }
 export const AuthRoleGetResponse: Table<AuthRoleGetResponse> = {
-  name: 'etcdserverpb.AuthRoleGetResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['perm', 'message', 'list', Permission],
@@ -1337,7 +1239,6 @@ export interface AuthRoleListResponse {
   readonly roles: readonly string[];
 }
 export const AuthRoleListResponse: Table<AuthRoleListResponse> = {
-  name: 'etcdserverpb.AuthRoleListResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['roles', 'string', 'list'],
@@ -1349,7 +1250,6 @@ export interface AuthUserListResponse {
   readonly users: readonly string[];
 }
 export const AuthUserListResponse: Table<AuthUserListResponse> = {
-  name: 'etcdserverpb.AuthUserListResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['users', 'string', 'list'],
@@ -1360,7 +1260,6 @@ export interface AuthRoleDeleteResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthRoleDeleteResponse: Table<AuthRoleDeleteResponse> = {
-  name: 'etcdserverpb.AuthRoleDeleteResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1370,7 +1269,6 @@ export interface AuthRoleGrantPermissionResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthRoleGrantPermissionResponse: Table<AuthRoleGrantPermissionResponse> = {
-  name: 'etcdserverpb.AuthRoleGrantPermissionResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1380,7 +1278,6 @@ export interface AuthRoleRevokePermissionResponse {
   readonly header?: ResponseHeader | undefined;
 }
 export const AuthRoleRevokePermissionResponse: Table<AuthRoleRevokePermissionResponse> = {
-  name: 'etcdserverpb.AuthRoleRevokePermissionResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
   ]),
@@ -1390,7 +1287,6 @@ export interface RangeStreamResponse {
   readonly rangeResponse?: RangeResponse | undefined;
 }
 export const RangeStreamResponse: Table<RangeStreamResponse> = {
-  name: 'etcdserverpb.RangeStreamResponse',
   fields: () => numbered([
     ['rangeResponse', 'message', 'optional', RangeResponse],
   ]),
@@ -1468,7 +1364,6 @@ export interface WriteRef {
   readonly revision: number;
 }
 export const WriteRef: Table<WriteRef> = {
-  name: 'quorate.WriteRef',
   fields: () => numbered([
     ['revision', 'int'],
   ]),
@@ -1478,7 +1373,6 @@ export interface WritesRequest {
   readonly writes: readonly WriteRef[];
 }
 export const WritesRequest: Table<WritesRequest> = {
-  name: 'quorate.WritesRequest',
   fields: () => numbered([
     ['writes', 'message', 'list', WriteRef],
   ]),
@@ -1492,7 +1386,6 @@ export interface WriteInfo {
   readonly user: string;
 }
 export const WriteInfo: Table<WriteInfo> = {
-  name: 'quorate.WriteInfo',
   fields: () => numbered([
     ['revision', 'int'],
     ['notBeforeMs', 'int'],
@@ -1507,7 +1400,6 @@ export interface WritesResponse {
   readonly writes: readonly WriteInfo[];
 }
 export const WritesResponse: Table<WritesResponse> = {
-  name: 'quorate.WritesResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['writes', 'message', 'list', WriteInfo],
@@ -1518,7 +1410,6 @@ export interface RevisionAtRequest {
   readonly timeMs: number;
 }
 export const RevisionAtRequest: Table<RevisionAtRequest> = {
-  name: 'quorate.RevisionAtRequest',
   fields: () => numbered([
     ['timeMs', 'int'],
   ]),
@@ -1530,7 +1421,6 @@ export interface RevisionAtResponse {
   readonly minRevision: number;
 }
 export const RevisionAtResponse: Table<RevisionAtResponse> = {
-  name: 'quorate.RevisionAtResponse',
   fields: () => numbered([
     ['header', 'message', 'optional', ResponseHeader],
     ['revision', 'int'],

@@ -64,7 +64,6 @@ function* messageLines(type) {
     yield `  readonly ${field.localName}${isOptional(field) ? '?' : ''}: ${typeOf(field)}${isOptional(field) ? ' | undefined' : ''};`;
   yield '}';
   yield `export const ${name}: Table<${name}> = {`;
-  yield `  name: '${type.typeName}',`;
   const isInOrder = type.fields.length > 0 && type.fields.every((field, at) => field.number === at + 1);
   yield isInOrder ? '  fields: () => numbered([' : '  fields: () => [';
   for (const field of type.fields) {

@@ -2,6 +2,7 @@
 
 import type { Table } from '../../base/message-table.js';
 import type { JsonOut } from '../../base/text/json.js';
+import { StatusResponse } from '../../gen/api.js';
 
 /** Fields that `proto/` spells in camel case. All others are in snake case there. */
 const camelCaseFields = new Set(
@@ -9,8 +10,8 @@ const camelCaseFields = new Set(
   downgradeInfo targetVersion permType authRevision`.split(/\s+/),
 );
 
-function protoName(table: string, name: string): string {
-  const isCamelCase = camelCaseFields.has(name) || (table === 'etcdserverpb.StatusResponse' && name === 'raftTerm');
+function protoName(table: Table<unknown>, name: string): string {
+  const isCamelCase = camelCaseFields.has(name) || (table === StatusResponse && name === 'raftTerm');
   return isCamelCase || /^[A-Z]/.test(name) ? name : name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }
 
@@ -32,7 +33,7 @@ const knownFields = new Map<Table<unknown>, readonly JsonField[]>();
 function fieldsOf(table: Table<unknown>): readonly JsonField[] {
   let fields = knownFields.get(table);
   if (fields === undefined) {
-    fields = table.fields().map(([name, , , , nested]) => ({ name, key: protoName(table.name, name), nested }));
+    fields = table.fields().map(([name, , , , nested]) => ({ name, key: protoName(table, name), nested }));
     knownFields.set(table, fields);
   }
   return fields;

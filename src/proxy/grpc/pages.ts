@@ -75,8 +75,8 @@ async function checkRead(etcd: Etcd, serializable = false): Promise<string | und
 
 const checkMethod: Method<{ readonly service: string }, { readonly status: number }> = {
   path: '/grpc.health.v1.Health/Check',
-  request: { name: 'grpc.health.v1.HealthCheckRequest', fields: () => [['service', 1, 'string', 'plain']] },
-  response: { name: 'grpc.health.v1.HealthCheckResponse', fields: () => [['status', 1, 'int', 'plain']] },
+  request: { fields: () => [['service', 1, 'string', 'plain']] },
+  response: { fields: () => [['status', 1, 'int', 'plain']] },
 };
 const serving = 1;
 

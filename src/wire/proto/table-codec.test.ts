@@ -15,11 +15,7 @@ import { decode, encode, Undecodable } from './table-codec.js';
 
 const isTable = (value: unknown): value is Table<unknown> =>
   typeof value === 'object' && value !== null && 'fields' in value;
-const tables = new Map(
-  Object.values<unknown>(api)
-    .filter(isTable)
-    .map((table) => [table.name, table]),
-);
+const tables = new Map(Object.entries<unknown>(api).filter(([, value]) => isTable(value)));
 const types = [file_mvccpb_kv, file_authpb_auth, file_etcdserverpb_rpc, file_quoratepb_history].flatMap(
   (file) => file.messages,
 );
@@ -75,7 +71,7 @@ test('random messages are decoded like by the generated codecs', () => {
     for (const type of types) {
       const message = randomMessage(random, type);
       const bytes = toBinary(type, message);
-      const decoded = decode(tables.get(type.typeName) as Table<unknown>, bytes);
+      const decoded = decode(tables.get(type.name) as Table<unknown>, bytes);
       deepEqual(decoded, plain(fromBinary(type, bytes), { message: type } as DescField, decoded), type.typeName);
     }
   });
@@ -85,7 +81,7 @@ test('the generated codecs decode what a table encodes', () => {
   forSeeds(40, (random) => {
     for (const type of types) {
       const bytes = toBinary(type, randomMessage(random, type));
-      const table = tables.get(type.typeName) as Table<unknown>;
+      const table = tables.get(type.name) as Table<unknown>;
       const decoded = decode(table, bytes);
       const again = encode(table, decoded as object);
       deepEqual(decode(table, again), decoded);
@@ -102,8 +98,8 @@ test('what is absent from a request has its zero value', () => {
   equal(decode(api.Compare, encode(api.Compare, {})).version, undefined);
 });
 
-test('a truncated message is an error that names its type', () => {
+test('a truncated message is an error that names the cause', () => {
   const bytes = encode(api.PutRequest, { key: new Uint8Array(9) });
   throws(() => decode(api.PutRequest, bytes.subarray(0, 5)), Undecodable);
-  throws(() => decode(api.PutRequest, bytes.subarray(0, 5)), /etcdserverpb.PutRequest/);
+  throws(() => decode(api.PutRequest, bytes.subarray(0, 5)), /invalid wire-format data/);
 });

@@ -150,7 +150,7 @@ const reader = new Reader();
 /** The message's bytes fields are views into `bytes`. Throws `Undecodable`. */
 export function decode<T>(table: Table<T>, bytes: Bytes, start = 0, end = bytes.length): T {
   const message = tryDecode(table, bytes, start, end);
-  if (message === undefined) throw new Undecodable(`${table.name}: ${failureText(reader.failure)}`);
+  if (message === undefined) throw new Undecodable(failureText(reader.failure));
   return message;
 }
 

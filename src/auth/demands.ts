@@ -145,6 +145,7 @@ export const routeDemands = {
     '/quorate/lease-clients': 'root',
     '/quorate/slow': 'root',
     '/quorate/configuration': 'root',
+    '/quorate/configuration/changes': 'root',
     // The page itself holds no data.
     '/ui': 'nothing',
     '/ui/': 'nothing',

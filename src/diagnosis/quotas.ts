@@ -14,21 +14,24 @@ export const isUserLimit = (limit: LimitName): boolean =>
 
 /** What one tenant uses of one limit. A rate includes the requests that were rejected. */
 export type QuotaRow = {
-  /** The rule's 1-based position in the file. */
+  /** The rule's 1-based position in the file, or 0 for a temporary limit. */
   readonly rule: number;
-  /** A key prefix, or a user name for a per-user limit. */
+  /** A key prefix, a user name or an address. */
   readonly tenant: string;
   readonly limit: LimitName;
   readonly used: number;
   readonly max: number;
   readonly warnOnly: boolean;
+  readonly isAddress?: boolean;
 };
 
 /** The tenants closest to their limits on one member. `fault` says why its file is unusable. */
 export type QuotaReport = { readonly fault: string | null; readonly rows: readonly QuotaRow[] };
 
-export const tenantText = ({ tenant, limit }: QuotaRow): string =>
-  `${isUserLimit(limit) ? 'user' : 'prefix'} ${tenant || '""'}`;
+export const tenantText = ({ tenant, limit, isAddress }: QuotaRow): string =>
+  `${isAddress ? 'address' : isUserLimit(limit) ? 'user' : 'prefix'} ${tenant || '""'}`;
+
+export const ruleText = (rule: number): string => (rule === 0 ? 'temporary limit' : `rule ${rule}`);
 
 export const amountText = (limit: LimitName, amount: number): string =>
   limit === 'liveBytes' || limit === 'bytesPerSecond' ? printBytes(amount) : String(amount);
@@ -36,7 +39,7 @@ export const amountText = (limit: LimitName, amount: number): string =>
 /** Such as `prefix /tenants/a/ uses 9.9 MB of 10 MB (liveBytes, rule 2)`. */
 export function quotaText(row: QuotaRow): string {
   const { limit, used, max, rule, warnOnly } = row;
-  return `${tenantText(row)} uses ${amountText(limit, used)} of ${amountText(limit, max)} (${limit}, rule ${rule}${warnOnly ? ', warns only' : ''})`;
+  return `${tenantText(row)} uses ${amountText(limit, used)} of ${amountText(limit, max)} (${limit}, ${ruleText(rule)}${warnOnly ? ', warns only' : ''})`;
 }
 
 /** Merges the members' rows, highest usage first. Rates are per member, so each tenant's highest is kept. */

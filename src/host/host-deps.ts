@@ -9,12 +9,14 @@ import type { Counters } from '../base/metrics/counters.js';
 import type { Io } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { Identity, Storage } from '../disk/storage.js';
+import type { LiveSettings } from '../member/config/live-settings.js';
 import { createLimiters } from '../net/connection-limiter.js';
 import { http1Limits } from '../net/http1/server.js';
 import { type PeerEvents, streamTimeoutMsMin } from '../net/peers/peer-deps.js';
 import { PeerTransport } from '../net/peers/transport.js';
 import { SecureDialing } from '../net/tls/secure-dialing.js';
 import { Turn } from '../net/turn.js';
+import { liveSettingsOf } from '../server/server.js';
 import { BcryptPasswords } from './bcrypt-passwords.js';
 import type { Replacement } from './bootstrap/replacement/replacement.js';
 import { certificatesExcludeUsers } from './credentials/member-certificates.js';
@@ -32,6 +34,7 @@ type Preloaded = Pick<HostDeps, 'log' | 'counters' | 'createBackups' | 'replacem
 export class HostDeps {
   readonly log: Logger;
   readonly counters: Counters;
+  readonly liveSettings: LiveSettings;
   readonly createBackups: CreateBackups | undefined;
   readonly replacement: Replacement | undefined;
   readonly turn = new Turn();
@@ -55,6 +58,7 @@ export class HostDeps {
     this.#options = options;
     this.log = log;
     this.counters = counters;
+    this.liveSettings = liveSettingsOf(options, log);
     this.createBackups = createBackups;
     this.replacement = replacement;
     const { enforceMemoryLimit, ...limiters } = createLimiters({

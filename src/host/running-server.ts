@@ -180,7 +180,7 @@ export class RunningServer {
 
   #createServer(): Server {
     const options = this.#options;
-    const { ports, log, counters, passwords, processWatch } = this.#deps;
+    const { ports, log, counters, liveSettings, passwords, processWatch } = this.#deps;
     const { storage, startState, link } = this.#opened;
     const { urls, member, tokens } = options;
     const clientUrls = member.clientUrls.map((url) => ports.clientUrls[urls.listenClientUrls.indexOf(url)] ?? url);
@@ -204,6 +204,7 @@ export class RunningServer {
         link,
         log,
         counters,
+        liveSettings,
         processView: processWatch,
         defragment: (done) => storage.defragment(done),
         tokens,

@@ -7,12 +7,14 @@ import type { Serve } from './exchange.js';
 import { errorResponse } from './message.js';
 import { credentialsOf } from './root-access.js';
 import { clientActions, connectionsPath } from './ui-api/client-routes.js';
+import { changesPath } from './ui-api/settings-routes.js';
 import { passwordCall } from './v2/access.js';
 
 /** A heap snapshot contains the v2 store, and a drain takes the member away from v2's clients too. */
 const paths: ReadonlySet<string> = new Set([
   '/debug/pprof/heap.heapsnapshot',
   logLevelPath,
+  changesPath,
   '/quorate/clients',
   connectionsPath,
   ...clientActions.map((action) => `${connectionsPath}/${action}`),

@@ -9,6 +9,7 @@ import { type MemberId, noMember } from '../base/ids.js';
 import { printBytes } from '../base/text/go-text.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../lease/deadlines.js';
+import type { LiveSettings } from './config/live-settings.js';
 import type { MemberOptions } from './config/options.js';
 import { ElectionAdvance, type ElectionAdvanceDeps } from './leadership/election-advance.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
@@ -44,12 +45,13 @@ export type BackgroundTaskDeps = Omit<PreferredLeaderDeps & ElectionAdvanceDeps,
     readonly alarms: Pick<AlarmStore, 'noSpace'>;
     readonly transfer: Pick<LeaderTransfer, 'tick'>;
     readonly v2: V2Tasks;
+    readonly liveSettings: Pick<LiveSettings, 'autoCompaction'>;
   };
 
 export class BackgroundTasks implements MemberListener {
   readonly #options: MemberOptions;
   readonly #deps: BackgroundTaskDeps;
-  readonly autoCompaction: AutoCompactionTask | undefined;
+  readonly autoCompaction: AutoCompactionTask;
   readonly publication: Publication;
   readonly readReplica: ReadReplica;
   readonly versions: ClusterVersionMonitor;
@@ -69,8 +71,7 @@ export class BackgroundTasks implements MemberListener {
     const { successors } = deps;
     const { peers } = world;
     const { store, events, mode } = deps;
-    this.autoCompaction =
-      options.autoCompaction && new AutoCompactionTask(options.autoCompaction, { member, store, committer, log });
+    this.autoCompaction = new AutoCompactionTask(deps.liveSettings, { member, store, committer, log });
     this.readReplica = new ReadReplica(options, { member, node, loop, members, events, v2 });
     // Once a member has published itself, a start with an unused log counts as a loss of data. If it published before
     // it had stored a term, and were killed in between, every later start would be rejected.

@@ -11,7 +11,7 @@ export const configuredSpanMs = (config: AutoCompaction): number =>
   config.mode === 'revision' ? Infinity : config.retentionMs + Math.min(config.retentionMs, hourMs);
 
 export class HistorySpan {
-  readonly #config: AutoCompaction | undefined;
+  config: AutoCompaction | undefined;
   /** When revisions that are not compacted yet were first seen, oldest first. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #compacted: number | undefined;
@@ -24,7 +24,7 @@ export class HistorySpan {
   #isRegular = false;
 
   constructor(config: AutoCompaction | undefined) {
-    this.#config = config;
+    this.config = config;
   }
 
   tick(nowMs: number, revision: number, compacted: number): void {
@@ -45,7 +45,7 @@ export class HistorySpan {
 
   /** The observed span if clients compact regularly, else the configured one, else at least that of Kubernetes. */
   get ms(): number {
-    const config = this.#config;
+    const { config } = this;
     const observedMs = Math.max(this.#ageMs, ...this.#peaksMs);
     if (config === undefined) return this.#isRegular ? observedMs : Math.max(observedMs, kubernetesSpanMs);
     const isCompactedByClients = this.#isRegular && config.mode === 'periodic' && observedMs < config.retentionMs;

@@ -4,8 +4,10 @@
  * Requests are checked before they are proposed, by `rpc/clients/quota-gate.ts`. Applying an entry only updates
  * counters, so members with other rules, or with none, reach the same state.
  */
+import { canonicalHost } from '../base/addresses/ip.js';
 import { utf8 } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
+import { hostOfPeer } from '../base/metrics/usage.js';
 import { visibleText } from '../base/text/visible-text.js';
 import { type LimitName, limitNames, type QuotaRow } from '../diagnosis/quotas.js';
 import type { AutoCompaction } from '../mvcc/auto-compaction.js';
@@ -13,15 +15,15 @@ import type { Store } from '../mvcc/store.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { HistorySpan } from './history-span.js';
 import { PrefixUsage, type PrefixUsageDeps } from './prefix-usage.js';
-import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
-import { budgets, historyRateOf, type RateBudget, rateOf, type Tenant, User } from './tenant.js';
+import { checksumOf, isForClients, isForUsers, type Rule, type RulesSource } from './rules.js';
+import { budgets, historyRateOf, NamedTenant, type RateBudget, rateOf, type Tenant, User } from './tenant.js';
 import { findRuleWithoutRateLimit, highestRateRule } from './warnings.js';
 import { WriteGrowth } from './write-growth.js';
 
 export interface QuotasDeps extends Omit<PrefixUsageDeps, 'index'> {
   readonly store: Store;
   readonly log: Logger;
-  readonly autoCompaction: AutoCompaction | undefined;
+  readonly settings: { readonly autoCompaction: AutoCompaction | undefined };
   /** Whether clients are known by a login or a certificate. */
   hasUsers(): boolean;
 }
@@ -38,13 +40,16 @@ const sweepIntervalMs = 10_000;
 
 export class Quotas {
   readonly source: RulesSource;
+  /** The rules of the file. */
   rules: readonly Rule[] = [];
+  /** Whether there is any rule, in the file or temporary. */
+  hasRules = false;
   checksum = 0;
   /** The highest rate at which a rate-limited tenant's history can grow. 0 if no tenant is rate-limited. */
   bytesPerSecondMax = 0;
   /** The number of a rule whose tenant has no `bytesPerSecond` limit, or 0 if there is none. */
   unratedRule = 0;
-  /** Whether there are rules for users, but clients are not identified as users. */
+  /** Whether the file has rules for users, but clients are not identified as users. */
   lacksUsers = false;
   readonly #history: HistorySpan;
   /** How many requests each rule has rejected or warned of. */
@@ -52,7 +57,10 @@ export class Quotas {
   readonly #deps: QuotasDeps;
   /** Undefined while a snapshot replaces the store. */
   #usage: PrefixUsage | undefined;
+  #temporaryRules: readonly Rule[] = [];
   #userRules: readonly Rule[] = [];
+  /** The addresses that rules name. */
+  #addresses = new Map<string, Tenant>();
   /** The users that were active lately, or hold leases or watches. */
   readonly #users = new Map<string, User>();
   #sweptMs = 0;
@@ -60,15 +68,16 @@ export class Quotas {
   constructor(source: RulesSource, deps: QuotasDeps) {
     this.source = source;
     this.#deps = deps;
-    this.#history = new HistorySpan(deps.autoCompaction);
+    this.#history = new HistorySpan(deps.settings.autoCompaction);
     this.#loadRules();
   }
 
   tick(nowMs: number): void {
     if (this.source.rules !== this.rules) this.#loadRules();
-    const { store, log } = this.#deps;
+    const { store, log, settings } = this.#deps;
+    this.#history.config = settings.autoCompaction;
     this.#history.tick(nowMs, store.revision, store.compactedRevision);
-    const lacksUsers = this.hasUserRules && !this.#deps.hasUsers();
+    const lacksUsers = !this.#deps.hasUsers() && this.#userRules.some(({ number }) => number > 0);
     if (lacksUsers && !this.lacksUsers)
       log.warn('the quota rules for users apply to nobody until authentication or --client-cert-auth is on');
     this.lacksUsers = lacksUsers;
@@ -80,13 +89,33 @@ export class Quotas {
   #loadRules(): void {
     this.rules = this.source.rules;
     this.checksum = checksumOf(this.rules);
-    this.#userRules = this.rules.filter(isForUsers);
     const fastest = highestRateRule(this.rules);
     this.bytesPerSecondMax = fastest === undefined ? 0 : historyRateOf(fastest);
     this.unratedRule = findRuleWithoutRateLimit(this.rules)?.number ?? 0;
     this.violations.clear();
-    for (const [name, user] of this.#users) user.setRules(this.#rulesOfUser(name, user.isRoot));
+    this.#assignClientRules();
     this.#trackStore();
+  }
+
+  /** Replaces the temporary rules, which apply beside the file's. They limit only users and addresses. */
+  setTemporaryRules(rules: readonly Rule[]): void {
+    for (const rule of this.#temporaryRules) if (!rules.includes(rule)) this.violations.delete(rule);
+    this.#temporaryRules = rules;
+    this.#assignClientRules();
+  }
+
+  #assignClientRules(): void {
+    const all = [...this.rules, ...this.#temporaryRules];
+    this.hasRules = all.length > 0;
+    this.#userRules = all.filter(isForUsers);
+    for (const [name, user] of this.#users) user.setRules(this.#rulesOfUser(name, user.isRoot));
+    const [old, addressRules] = [this.#addresses, all.filter(({ subject }) => subject === 'address')];
+    this.#addresses = new Map();
+    for (const [address, rules] of Map.groupBy(addressRules, ({ name }) => name)) {
+      const tenant = old.get(address) ?? new NamedTenant([], utf8(address));
+      tenant.setRules(rules);
+      this.#addresses.set(address, tenant);
+    }
   }
 
   clearCounts(): void {
@@ -101,7 +130,7 @@ export class Quotas {
 
   #trackStore(): void {
     const { store } = this.#deps;
-    const rules = this.rules.filter((rule) => !isForUsers(rule));
+    const rules = this.rules.filter((rule) => !isForClients(rule));
     this.#usage?.setRules(rules);
     this.#usage ??= new PrefixUsage(rules, { ...this.#deps, index: store.index });
     store.sizes = rules.length > 0 ? this.#usage : undefined;
@@ -117,6 +146,15 @@ export class Quotas {
 
   get hasUserRules(): boolean {
     return this.#userRules.length > 0;
+  }
+
+  get hasClientRules(): boolean {
+    return this.hasUserRules || this.#addresses.size > 0;
+  }
+
+  /** The tenant of a connection from `peer`, such as `10.0.0.7:51312`, if a rule names its address. */
+  address(peer: string): Tenant | undefined {
+    return this.#addresses.size === 0 ? undefined : this.#addresses.get(canonicalHost(hostOfPeer(peer)));
   }
 
   /** Returns the rules that apply to a user. `eachUser` excludes root, so that it cannot lock out the operators. */
@@ -172,12 +210,12 @@ export class Quotas {
 
   /** Applies the rate limits. Returns the delay in ms, or the exceeded limit if the delay is above `waitMsMax`. */
   throttle(
-    user: Tenant | undefined,
+    clients: readonly Tenant[],
     growth: WriteGrowth | undefined,
     waitMsMax: number,
     budget: RateBudget = budgets.usual,
   ): number | TenantLimit {
-    const charges: [Tenant, number][] = user === undefined ? [] : [[user, 1]];
+    const charges: [Tenant, number][] = clients.map((client) => [client, 1]);
     for (const [tenant, { writtenBytes }] of growth?.byTenant ?? [])
       if (writtenBytes > 0 && tenant.rules.some(hasRate)) charges.push([tenant, writtenBytes]);
     if (charges.length === 0) return 0;
@@ -189,7 +227,11 @@ export class Quotas {
         const waitMs = tenant.waitMs(at, budget, nowMs);
         if (waitMs === 0) continue;
         const rule = tenant.rules[at] as Rule;
-        const exceeded: TenantLimit = { tenant, rule, limit: tenant === user ? 'requestsPerSecond' : 'bytesPerSecond' };
+        const exceeded: TenantLimit = {
+          tenant,
+          rule,
+          limit: isForClients(rule) ? 'requestsPerSecond' : 'bytesPerSecond',
+        };
         if (rule.warnOnly) this.recordViolation(exceeded);
         else if (waitMs > waitMsMax) return exceeded;
         else longestMs = Math.max(longestMs, waitMs);
@@ -219,6 +261,7 @@ export class Quotas {
       used,
       max: rule[limit],
       warnOnly: rule.warnOnly,
+      ...(rule.subject === 'address' && { isAddress: true }),
     };
   }
 
@@ -227,16 +270,16 @@ export class Quotas {
   }
 
   get #tenants(): Tenant[] {
-    return this.prefixTenants.concat([...this.#users.values()]);
+    return this.prefixTenants.concat([...this.#users.values(), ...this.#addresses.values()]);
   }
 
-  /** Yields, for each limit of each rule, the highest ratio of usage to limit among its tenants. */
+  /** Yields, for each limit of each rule in the file, the highest ratio of usage to limit among its tenants. */
   *peakUsages(): Generator<readonly [Rule, LimitName, number]> {
     const nowMs = this.#deps.nowMs();
     const highest = this.rules.map(() => limitNames.map(() => 0));
     for (const tenant of this.#tenants)
       for (const rule of tenant.rules) {
-        const used = highest[rule.number - 1] as number[];
+        const used = highest[rule.number - 1] ?? [];
         for (let at = 0; at < used.length; at++)
           used[at] = Math.max(used[at] as number, tenant.used(limitNames[at] as LimitName, nowMs));
       }

@@ -1,17 +1,18 @@
 /** The rules of `--quotas-file`, and how they are read from the parsed YAML. Nothing here is replicated or stored. */
+import { parseIp, printIp } from '../base/addresses/ip.js';
 import { type Bytes, readUint32, utf8 } from '../base/bytes.js';
 import { sha1 } from '../base/hashes/digest.js';
 import { type Parsed, parsed, parseFailure, quote } from '../base/text/go-text.js';
 import { isUserLimit, type LimitName, limitNames } from '../diagnosis/quotas.js';
 
-const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser'] as const;
+const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser', 'address'] as const;
 
 /** A limit that is not set is `Infinity`. */
 export interface Rule extends Readonly<Record<LimitName, number>> {
-  /** Its position in the file, from 1. */
+  /** Its position in the file, from 1. A temporary rule has 0. */
   readonly number: number;
   readonly subject: (typeof subjects)[number];
-  /** The prefix or the user. Empty for `eachUser`. */
+  /** The prefix, the user or the address. Empty for `eachUser`. */
   readonly name: string;
   readonly warnOnly: boolean;
   /** Prefixes whose updates are not rate-limited. In a rule for prefixes, they are relative to the tenant's prefix. */
@@ -46,6 +47,20 @@ export const exceptedPrefixes = ({ name, except = [] }: Rule): string[] =>
   except.map((child) => name + child + name.slice(-1));
 
 export const isForUsers = ({ subject }: Pick<Rule, 'subject'>): boolean => subject === 'user' || subject === 'eachUser';
+/** Whether a rule limits the sender of a request. The other rules limit prefixes. */
+export const isForClients = (rule: Pick<Rule, 'subject'>): boolean => isForUsers(rule) || rule.subject === 'address';
+
+/** A limit on one client's requests, with the checks of a rule in the file. */
+export function temporaryRule(subject: 'user' | 'address', name: string, requestsPerSecond: string): Parsed<Rule> {
+  const rule = parseRule({ [subject]: name, requestsPerSecond }, 0);
+  return typeof rule === 'string' ? parseFailure(rule) : parsed(rule);
+}
+
+/** An address as a member prints it, or undefined if it is invalid. The clients of Unix sockets have `local`. */
+export function canonicalAddress(text: string): string | undefined {
+  const ip = parseIp(text);
+  return ip === undefined ? (text === 'local' ? text : undefined) : printIp(ip);
+}
 
 /** Returns a checksum of the rules that does not depend on their order or formatting. */
 export function checksumOf(rules: readonly Rule[]): number {
@@ -95,7 +110,7 @@ function parseRule(entry: unknown, number: number): Rule | string {
   if (warnOnly === undefined) return 'warnOnly must be true or false';
   const limits = validateName(subject, name) ?? parseLimits(subject, texts);
   if (typeof limits === 'string') return limits;
-  const exemptUpdates = parseExemptPrefixes(exempt, isForUsers({ subject }) ? '' : name);
+  const exemptUpdates = parseExemptPrefixes(exempt, isForClients({ subject }) ? '' : name);
   if (typeof exemptUpdates === 'string') return exemptUpdates;
   const except = parseExcept(excepted, subject, name);
   if (typeof except === 'string') return except;
@@ -103,7 +118,7 @@ function parseRule(entry: unknown, number: number): Rule | string {
     exemptUpdates,
     number,
     subject,
-    name: subject === 'eachUser' ? '' : name,
+    name: subject === 'eachUser' ? '' : subject === 'address' ? (canonicalAddress(name) ?? name) : name,
     warnOnly,
     ...limits,
     ...(except.length > 0 && { except }),
@@ -113,7 +128,7 @@ function parseRule(entry: unknown, number: number): Rule | string {
 function parseExcept(list: unknown, subject: Rule['subject'], parent: string): string[] | string {
   if (!Array.isArray(list) || !list.every((each) => typeof each === 'string' && each !== ''))
     return 'except must be a list of names, such as [shop]';
-  if (list.length > 0 && (subject === 'prefix' || subject === 'user'))
+  if (list.length > 0 && subject !== 'eachChildOf' && subject !== 'eachUser')
     return 'only eachChildOf and eachUser take except';
   const hasSeparator = (name: string) => subject === 'eachChildOf' && name.endsWith(parent.slice(-1));
   return list.map((name: string) => (hasSeparator(name) ? name.slice(0, -1) : name)).sort();
@@ -135,6 +150,8 @@ function parseExemptPrefixes(list: unknown, tenant: string): Bytes[] | string {
 
 function validateName(subject: Rule['subject'], name: string): string | undefined {
   if (subject === 'eachUser') return parseBoolean(name) === true ? undefined : 'eachUser must be true';
+  if (subject === 'address' && canonicalAddress(name) === undefined)
+    return `address must be one IP address without a port, such as 10.0.0.7, not ${quote(name)}`;
   if (utf8(name).length > nameBytesMax) return `${subject} is longer than ${nameBytesMax} bytes`;
   if (/(^|[/:])\*+(\/|$)/.test(name)) return `${subject} takes no wildcard; see eachChildOf and eachUser`;
   if (/^\s/.test(name)) return `${subject} begins with a space`;
@@ -144,7 +161,9 @@ function validateName(subject: Rule['subject'], name: string): string | undefine
 
 function parseLimits(subject: Rule['subject'], texts: ReadonlyMap<string, string>): Record<LimitName, number> | string {
   const limits = { ...noLimits };
-  const allowed = limitNames.filter((limit) => isUserLimit(limit) === isForUsers({ subject }));
+  const allowed = limitNames.filter((limit) =>
+    subject === 'address' ? limit === 'requestsPerSecond' : isUserLimit(limit) === isForUsers({ subject }),
+  );
   for (const limit of limitNames) {
     const text = texts.get(limit);
     if (text === undefined) continue;

@@ -1,7 +1,7 @@
-/** Tracks the storage and request rate of one tenant (a prefix or a user), and checks them against its rules. */
+/** Tracks the storage and request rate of one tenant (a prefix, a user or an address), and checks them against its rules. */
 import { type Bytes, startsWith } from '../base/bytes.js';
 import { type LimitName, limitNames } from '../diagnosis/quotas.js';
-import { isForUsers, type Rule } from './rules.js';
+import { isForClients, type Rule } from './rules.js';
 
 /** The most that a request can add to one tenant. Deletions can make `keys` and `liveBytes` negative. */
 export interface Growth {
@@ -50,7 +50,7 @@ const averagingWindowMs = 2000;
 
 export const rateOf = (rule: Rule): number => Math.min(rule.bytesPerSecond, rule.requestsPerSecond);
 
-const reserveRateOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForUsers(rule) ? 8 : 16 << 10);
+const reserveRateOf = (rule: Rule): number => Math.max(rateOf(rule) / 4, isForClients(rule) ? 8 : 16 << 10);
 
 /**
  * How fast a tenant's history can grow through one member, in memory and in the database. The smallest writes cost the
@@ -96,7 +96,7 @@ export abstract class Tenant {
     }
   }
 
-  /** The prefix, or the user's name. */
+  /** The prefix, the user's name or the address. */
   abstract get name(): Bytes;
 
   /** A size of 0 means that the key does not exist. */
@@ -138,7 +138,9 @@ export abstract class Tenant {
     return this.rules.some(
       (rule) =>
         !rule.warnOnly &&
-        rule.exemptUpdates.some((prefix) => startsWith(key.subarray(isForUsers(rule) ? 0 : this.name.length), prefix)),
+        rule.exemptUpdates.some((prefix) =>
+          startsWith(key.subarray(isForClients(rule) ? 0 : this.name.length), prefix),
+        ),
     );
   }
 
@@ -185,7 +187,7 @@ export abstract class Tenant {
   }
 }
 
-/** A user, or the prefix that a rule names. */
+/** A user, or the prefix or address that a rule names. */
 export class NamedTenant extends Tenant {
   constructor(
     rules: readonly Rule[],

@@ -1,21 +1,22 @@
 /** Finds valid rules that will not do what their author expects. */
 import { printBytes, quote } from '../base/text/go-text.js';
 import { limitNames } from '../diagnosis/quotas.js';
-import { exceptedPrefixes, isForUsers, type Rule } from './rules.js';
+import { exceptedPrefixes, isForClients, type Rule } from './rules.js';
 import { historyRateOf } from './tenant.js';
 
 /** Whether each tenant of `inner` lies within one tenant of `outer`. */
 function contains(outer: Rule, inner: Rule): boolean {
-  if (isForUsers(outer) !== isForUsers(inner) || !inner.name.startsWith(outer.name)) return false;
+  if (isForClients(outer) !== isForClients(inner) || !inner.name.startsWith(outer.name)) return false;
   if (outer.subject === inner.subject && outer.name === inner.name)
     return outer.except?.every((name) => inner.except?.includes(name)) ?? true;
   switch (outer.subject) {
     case 'prefix':
       return true;
     case 'user':
+    case 'address':
       return false;
     case 'eachUser':
-      return inner.name !== 'root' && !outer.except?.includes(inner.name);
+      return inner.subject !== 'address' && inner.name !== 'root' && !outer.except?.includes(inner.name);
     case 'eachChildOf':
       return (
         inner.name.includes(outer.name.slice(-1), outer.name.length) &&
@@ -65,7 +66,7 @@ export function highestRateRule(rules: readonly Rule[]): Rule | undefined {
 
 /** Finds a rule whose tenants have no `bytesPerSecond`. An excepted child is returned with its rule's number. */
 export function findRuleWithoutRateLimit(rules: readonly Rule[]): Rule | undefined {
-  const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForUsers(rule));
+  const ofPrefixes = rules.filter((rule) => !rule.warnOnly && !isForClients(rule));
   const rated = ofPrefixes.filter((rule) => rule.bytesPerSecond < Infinity);
   const excepted = ofPrefixes.flatMap((rule) =>
     exceptedPrefixes(rule).map((name): Rule => ({ ...rule, subject: 'prefix', name, except: [] })),

@@ -73,10 +73,11 @@ export class WriteGrowth {
   }
 
   /** True if the write qualifies for a reserve and updates a single key that is exempt from rate limits. */
-  isExempt(user: Tenant | undefined): boolean {
+  isExempt(clients: readonly Tenant[]): boolean {
     const key = this.firstKey;
     if (this.#putsOtherKeys || this.reserveBudget === undefined) return false;
-    if ((this.isSmall && equalBytes(key, kubernetesCompactKey)) || user?.exempts(key)) return true;
+    if ((this.isSmall && equalBytes(key, kubernetesCompactKey)) || clients.some((each) => each.exempts(key)))
+      return true;
     for (const [tenant, { writtenBytes }] of this.byTenant) if (writtenBytes > 0 && tenant.exempts(key)) return true;
     return false;
   }

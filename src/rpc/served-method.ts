@@ -126,7 +126,7 @@ export class ServedMethod implements Method {
     const lane = this.#lane;
     if (shares.admit(usage, lane, call.receivedMs)) {
       const startedMs = shares.busyMs();
-      if (quotaGate === undefined || this.#isWithinQuotas(call, bytes.subarray(start, end)))
+      if (quotaGate?.hasRules !== true || this.#isWithinQuotas(call, bytes.subarray(start, end)))
         this.#deliver(call, bytes, start, end);
       shares.charge(usage, lane, startedMs, call.ended ? 0 : end - start);
     } else if (lane !== undefined) this.#delay(call, lane, bytes.slice(start, end));
@@ -140,7 +140,7 @@ export class ServedMethod implements Method {
 
   #isWithinQuotas(call: Call, bytes: Bytes): boolean {
     const { mode, quotaGate } = this.#deps;
-    return quotaGate === undefined || mode.current === 'halted' || quotaGate.admit(call, bytes, this.#resume);
+    return quotaGate?.hasRules !== true || mode.current === 'halted' || quotaGate.admit(call, bytes, this.#resume);
   }
 
   /** Makes a request await its turn after its quota wait, because many such waits expire in the same turn. */

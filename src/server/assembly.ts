@@ -20,6 +20,7 @@ import { PastLearners } from '../member/applying/past-learners.js';
 import { SkippedEntries } from '../member/applying/skipped-entries.js';
 import { WatchTimes } from '../member/applying/watch-times.js';
 import { BackgroundTasks } from '../member/background-tasks.js';
+import { LiveSettings } from '../member/config/live-settings.js';
 import type { MemberOptions } from '../member/config/options.js';
 import { FullDiskExit } from '../member/full-disk-exit.js';
 import { LeaderTransfer } from '../member/leadership/leader-transfer.js';
@@ -80,6 +81,8 @@ export interface AssemblyDeps extends Omit<ReplicatedStateDeps, 'values' | 'coun
   readonly tokens?: Tokens | undefined;
   /** The member's metrics. Defaults to a new set of counters. */
   readonly counters?: Counters;
+  /** Pass these if they must outlast this server. Defaults to those of the options. */
+  readonly liveSettings?: LiveSettings;
   /** The initial cluster, used if the log is empty. A joining member has none: it gets its log from a leader. */
   readonly founders: () => readonly ClusterMember[];
   /** The members to contact until the log says who belongs to the cluster. */
@@ -179,7 +182,9 @@ function coreOf(options: MemberOptions, deps: AssemblyDeps, allCounters: Counter
   const summary = new StateSummary(state);
   const restorer = new Restorer({ world, log, counters, mode, state, applier, committer, hub, events, summary });
   const ids = new RequestIds(options.memberId, world.wallMs());
+  const liveSettings = deps.liveSettings ?? new LiveSettings(options, log);
   const member = new LocalMember(options, {
+    liveSettings,
     world,
     log,
     counters,
@@ -242,6 +247,7 @@ function coreOf(options: MemberOptions, deps: AssemblyDeps, allCounters: Counter
   const stores = { guard, auth, tokens, store, kv, leases, alarms, members, v2, hub, storage, budget };
   return {
     ...stores,
+    liveSettings,
     member,
     inbox,
     node,
@@ -287,6 +293,7 @@ function backgroundTasksOf(options: MemberOptions, core: MemberCore, deps: Assem
   );
   const transfer = new LeaderTransfer({ member, loop, successors, members, peers, log, heartbeatMs });
   const background = new BackgroundTasks(options, {
+    liveSettings: core.liveSettings,
     member,
     node,
     loop,

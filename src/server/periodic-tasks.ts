@@ -50,6 +50,8 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
   const recentShares = new RecentShares(assembled.counters.server);
   const drainedLeader = new DrainedLeader(assembled, () => services.mover.isDrained);
   return [
+    // Ends the changes of `quoratectl config` whose time is up. It comes first, so that no task acts on an ended one.
+    { duringInstall: true, run: (nowMs) => assembled.liveSettings.tick(nowMs) },
     // Dates writes: makes a linearizable read every 1.5 s, which a leader sends with the heartbeat below. Compares clocks
     // with one peer as often while there are writes.
     { run: (nowMs) => services.timeRecorder.tick(nowMs) },
@@ -86,8 +88,8 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { duringInstall: true, run: (nowMs) => services.queue.tick(nowMs) },
     // Makes stalled clients give way to those that wait for memory: watchers after 0.3 s, senders after 2 s, readers after 5 s.
     { duringInstall: true, run: (nowMs) => services.transit.tick(nowMs) },
-    // With --quotas-file, applies changed rules, and checks whether this member lags.
-    { run: (nowMs) => services.quotaGate?.tick(nowMs) },
+    // Applies the changed rules of --quotas-file. While there are rules, checks whether this member lags.
+    { run: (nowMs) => services.quotaGate.tick(nowMs) },
     // Compares hashes with the peers, at most once per --hash-check-interval (1 min).
     { run: (nowMs) => services.hashCheck.tick(nowMs) },
     // Cancels require-leader streams after three consecutive checks find no leader (one per election timeout).
@@ -130,7 +132,7 @@ export function periodicTasks(assembled: AssembledMember, services: MemberServic
     { needs: 'leader', run: () => background.removedAlarms.check() },
     // With --auto-compaction-retention, every member samples its revision, and the leader compacts: once per period or
     // hour, whichever is shorter, or every 5 min in revision mode.
-    { needs: 'leader', run: (nowMs) => background.autoCompaction?.tick(nowMs) },
+    { needs: 'leader', run: (nowMs) => background.autoCompaction.tick(nowMs) },
     // etcd's two checks for corruption, which are off by default. The leader compares the hashes of all members,
     // every --corrupt-check-time and every --compact-hash-check-time.
     { everyMs: options.corruptCheckMs, needs: 'leadership', run: () => services.etcdChecks.checkNewest() },

@@ -10,12 +10,14 @@
  */
 
 import { deferredPasswords, type Passwords } from '../auth/passwords.js';
+import type { Logger } from '../base/logger.js';
 import type { Task } from '../base/tasks/task-queue.js';
 import { nonGrpcHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { createMethodCounters } from '../http/metrics/grpc-metrics.js';
 import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
+import { LiveSettings, type StartSettings } from '../member/config/live-settings.js';
 import type { MemberOptions } from '../member/config/options.js';
 import type { Store } from '../mvcc/store.js';
 import type { AuditSink } from '../rpc/clients/audit-log.js';
@@ -66,6 +68,11 @@ export interface ServerDeps extends AssemblyDeps {
   readonly passwords: Passwords;
 }
 
+export const liveSettingsOf = (
+  { member, warningUnaryMs }: { readonly member: StartSettings; readonly warningUnaryMs: number },
+  log: Logger,
+): LiveSettings => new LiveSettings({ ...member, warningUnaryMs }, log);
+
 export class Server {
   readonly assembled: AssembledMember;
   readonly services: MemberServices;
@@ -79,8 +86,8 @@ export class Server {
   readonly #slowRequests: SlowRequests;
 
   constructor(options: ServerOptions, deps: ServerDeps) {
-    const assembled = assemble(options.member, deps);
-    const { world } = deps;
+    const { world, liveSettings = liveSettingsOf(options, deps.log) } = deps;
+    const assembled = assemble(options.member, { ...deps, liveSettings });
     this.assembled = assembled;
     this.scheduler = new Scheduler(assembled);
     const taskQueue = this.scheduler.longTasks;
@@ -98,6 +105,12 @@ export class Server {
     this.#slowRequests = new SlowRequests(() => world.wallMs());
     const methods = this.#servedMethods();
     const callOptions = this.#callOptions(options, deps, methods);
+    liveSettings.follow(() => {
+      const { warningUnaryMs, warningApplyMs, temporaryRules } = liveSettings;
+      const thresholdMs = Math.min(warningUnaryMs, warningApplyMs, traceThresholdMs);
+      callOptions.slow.longerThanMs = deps.log.debugEnabled ? -1 : thresholdMs;
+      this.services.setTemporaryRules(temporaryRules);
+    });
     this.gateway = new Gateway(methods, {
       ...callOptions,
       guard: assembled.guard,
@@ -235,15 +248,12 @@ export class Server {
   }
 
   /** How calls are counted, limited and logged, over gRPC and through the JSON gateway. */
-  #callOptions({ member, warningUnaryMs, grpc }: ServerOptions, { processView, log }: ServerDeps, methods: Services) {
+  #callOptions({ member, grpc }: ServerOptions, { processView, log }: ServerDeps, methods: Services) {
     const { assembled } = this;
-    const { counters } = assembled;
+    const { counters, liveSettings } = assembled;
     const nowMs = () => assembled.member.nowMs();
-    const { warningApplyMs } = member;
-    const ranges = { log, counters: counters.server, warningMs: warningApplyMs };
     const stats = {
       log,
-      warningMs: warningUnaryMs,
       timeAgo: (agoMs: number) => processView.timeAgo(agoMs),
       applying: () => assembled.member.applying,
     };
@@ -260,11 +270,12 @@ export class Server {
       transit: this.services.transit,
       messageBytesMax: member.maxRequestBytes + overheadBytes,
       slow: {
-        longerThanMs: log.debugEnabled ? -1 : Math.min(warningUnaryMs, warningApplyMs, traceThresholdMs),
+        /** The constructor keeps this in step with the settings. */
+        longerThanMs: traceThresholdMs,
         clock: nowMs,
         onSlow(slow: SlowCall) {
-          logSlowRange(ranges, slow);
-          logRequestStats(stats, slow);
+          logSlowRange({ log, counters: counters.server, warningMs: liveSettings.warningApplyMs }, slow);
+          logRequestStats({ ...stats, warningMs: liveSettings.warningUnaryMs }, slow);
           traces.log(slow);
         },
       },

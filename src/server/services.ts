@@ -16,7 +16,7 @@ import { PeerLessor } from '../member/leases/peer-lessor.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
 import { Admission, AdmissionDecisions } from '../member/proposals/admission.js';
 import { Quotas } from '../quotas/quotas.js';
-import type { RulesSource } from '../quotas/rules.js';
+import type { Rule, RulesSource } from '../quotas/rules.js';
 import { EtcdChecks } from '../repair/hashes/etcd-checks.js';
 import { HashCheck } from '../repair/hashes/hash-check.js';
 import type { KvHasher } from '../repair/hashes/kv-hasher.js';
@@ -68,6 +68,8 @@ export interface QuotaOptions {
   readonly sizes?: { readonly childrenMax: number; readonly stepsPerSlice: number };
 }
 
+const noQuotasFile: QuotaOptions = { source: { rules: [], fault: undefined } };
+
 export type MemberServices = Readonly<ReturnType<typeof memberServices>>;
 
 /** `taskQueue` runs the long tasks of the services in slices. */
@@ -92,7 +94,8 @@ export function memberServices(
   const decisions = new AdmissionDecisions(counters.server, log);
   const transit = new TransitBudget(() => assembled.budget.limitBytes, decisions);
   kv.limits.transit = transit;
-  const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
+  const allQuotas = quotasOf(assembled, taskQueue, options.quotas ?? noQuotasFile);
+  const quotas = options.quotas && allQuotas;
   const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
   const rejectIfUnwanted = (call: Call): boolean => mover.rejectIfUnwanted(call);
   const watch = new WatchMethod(
@@ -204,7 +207,7 @@ export function memberServices(
     assembled.options.hashCheckMs,
   );
   const leaderMonitor = new LeaderMonitor(member);
-  const quotaGate = quotas && new QuotaGate({ quotas, responder, decisions, maxTxnOps, maxRequestBytes, queue });
+  const quotaGate = new QuotaGate({ quotas: allQuotas, responder, decisions, maxTxnOps, maxRequestBytes, queue });
   const common = {
     quotaGate,
     mode,
@@ -248,10 +251,11 @@ export function memberServices(
     shares,
     admission,
     transit,
-    /** These three are undefined without `--quotas-file`. */
+    quotaGate,
+    setTemporaryRules: (rules: readonly Rule[]) => allQuotas.setTemporaryRules(rules),
+    /** These two are undefined without `--quotas-file`. */
     quotas,
     userLimits,
-    quotaGate,
   };
 }
 
@@ -264,7 +268,7 @@ function filterOf(path: string, { maxTxnOps, markerField }: ServiceOptions): Req
 }
 
 function quotasOf(
-  { store, log, member, restorer, budget, guard, options: { autoCompaction, usersByCertificate } }: AssembledMember,
+  { store, log, member, restorer, budget, guard, liveSettings, options: { usersByCertificate } }: AssembledMember,
   taskQueue: TaskQueue,
   options: QuotaOptions,
 ): Quotas {
@@ -274,7 +278,7 @@ function quotasOf(
     store,
     log,
     taskQueue,
-    autoCompaction,
+    settings: liveSettings,
     hasUsers: () => usersByCertificate || !guard.allowsAll,
     nowMs: () => member.nowMs(),
   });

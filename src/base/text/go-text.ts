@@ -74,6 +74,9 @@ export function printDuration(ms: number): string {
   return minutes > 0 ? `${minutes}m${seconds}` : seconds;
 }
 
+/** A duration as people write it in a flag: `2h` and `10m`, but `1m30s`. */
+export const shortDuration = (ms: number): string => printDuration(ms).replace(/(?<=h)0m0s$|(?<=m)0s$/, '');
+
 const intLiteral = /^(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO](?:_?[0-7])+|0(?:_?[0-7])*|[1-9](?:_?[0-9])*)$/;
 
 /** Like `strconv.ParseInt(text, 0, 64)`: accepts `0x`, `0o`, `0b`, a leading 0 for octal, and `_` between digits. */

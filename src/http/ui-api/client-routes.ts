@@ -15,7 +15,7 @@ export interface ClientSources {
 }
 
 type Member = Pick<ViewDeps, 'member' | 'members' | 'peers'>;
-type Result = { readonly json: JsonOut } | { readonly status: number; readonly error: string };
+export type Result = { readonly json: JsonOut } | { readonly status: number; readonly error: string };
 
 /** The size of the dashboard's list, and the most that a tool gets. A member may have 100,000 connections. */
 export const connectionsDefault = 100;
@@ -81,7 +81,14 @@ export type ClientAction = keyof typeof actions;
 export const clientActions = Object.keys(actions) as ClientAction[];
 export const connectionsPath = '/quorate/connections';
 
-/** Serves a list or an action. An action needs `member=ID`, so that no load balancer chooses which member is drained. */
+/** An action needs `member=ID`, so that no load balancer chooses the member that it acts on. */
+export function checkMember({ member }: Pick<ViewDeps, 'member'>, query: URLSearchParams): Result | undefined {
+  const id = idToHex(member.memberId);
+  if (query.get('member') === id) return undefined;
+  return { status: 409, error: `the parameter member must be this member's ID, ${id}` };
+}
+
+/** Serves a list or an action. */
 export function serveClients(
   action: ClientAction | 'list',
   sources: ClientSources,
@@ -89,9 +96,8 @@ export function serveClients(
   queryText: string,
 ): Result {
   const query = new URLSearchParams(queryText);
-  const id = idToHex(deps.member.memberId);
-  const member = query.get('member') ?? (action === 'list' ? id : '');
-  if (member !== id) return { status: 409, error: `the parameter member must be this member's ID, ${id}` };
+  const rejection = action === 'list' && !query.has('member') ? undefined : checkMember(deps, query);
+  if (rejection !== undefined) return rejection;
   if (action === 'list') return { json: ownConnections(sources, deps, query) };
   const fields = actions[action](sources, query);
   if (typeof fields === 'string') return { status: 400, error: fields };

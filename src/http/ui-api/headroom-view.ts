@@ -6,7 +6,7 @@ import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type Bytes, noBytes, startsWith, utf8 } from '../../base/bytes.js';
 import { endOfPrefix } from '../../base/keys/range-ends.js';
 import type { Work } from '../../base/tasks/work.js';
-import { exceptedPrefixes, isForUsers } from '../../quotas/rules.js';
+import { exceptedPrefixes, isForClients } from '../../quotas/rules.js';
 import { intersectRanges } from './key-tree.js';
 import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
 
@@ -46,7 +46,7 @@ function* headroomOf({ quotas, readable, writer }: KeyViewDeps, under: Bytes): W
   const isVisible = (prefix: Bytes) => overlaps(prefix) && (covers(readable, rangeOf(prefix)) || isWritable(prefix));
   const limits = (quotas?.rules ?? []).flatMap((rule) => {
     const eachChild = rule.subject === 'eachChildOf';
-    if (rule.warnOnly || isForUsers(rule) || !(eachChild ? isPartlyVisible : isVisible)(utf8(rule.name))) return [];
+    if (rule.warnOnly || isForClients(rule) || !(eachChild ? isPartlyVisible : isVisible)(utf8(rule.name))) return [];
     const except = exceptedPrefixes(rule).filter((prefix) => isPartlyVisible(utf8(prefix)));
     return prefixLimits
       .filter((limit) => rule[limit] < Infinity)

@@ -22,6 +22,7 @@ import {
   clientsReport,
   connectionsDefault,
   connectionsPath,
+  type Result,
   serveClients,
 } from './client-routes.js';
 import { ClusterViewCache, memberPath, type ViewSources } from './cluster-view.js';
@@ -35,6 +36,7 @@ import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
 import { withSearchLimit } from './search-limit.js';
+import { changesPath, serveChanges, settingsInForce } from './settings-routes.js';
 import { sizeView } from './size-view.js';
 import type { ViewDeps } from './view-deps.js';
 
@@ -45,7 +47,7 @@ const memberReports: Readonly<Record<string, (sources: ViewSources, deps: ViewDe
   'lease-clients': ({ renewers }, _, query) => leaseClients(renewers, query),
   clients: (sources, deps) => [clientsReport(sources, deps, connectionsDefault)],
   slow: ({ slowRequests }) => slowRequests.newest,
-  configuration: ({ settings }) => settings,
+  configuration: settingsInForce,
   backups: (_, { counters }) => backupReports(counters.backup),
   quotas: ({ quotas }): QuotaReport[] =>
     quotas === undefined ? [] : [{ fault: quotas.source.fault ?? null, rows: quotas.closestToLimit(usageRowsMax) }],
@@ -104,10 +106,8 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
   const forRoot = requireUser(deps, port, (caller) => guard.checkRoot(caller) ?? []);
   const clientsHandler =
     (action: ClientAction | 'list'): Handler =>
-    ({ query }, respond) => {
-      const result = serveClients(action, sources, deps, query);
-      respond('json' in result ? viewResponse(jsonText(result.json)) : errorResponse(result.status, result.error));
-    };
+    ({ query }, respond) =>
+      respond(responseOf(serveClients(action, sources, deps, query)));
   return [
     [
       '/quorate/cluster',
@@ -125,6 +125,7 @@ export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRu
       forReaders((_, respond) => respond(viewResponse(jsonText({ chain: deps.counters.backup.chain })))),
     ],
     ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(deps, respond), onlyPost)],
+    [changesPath, forRoot((request, respond) => respond(responseOf(serveChanges(sources, deps, request))), onlyPost)],
     [connectionsPath, forRoot(clientsHandler('list'))],
     ...clientActions.map(
       (action): HttpRoute => [`${connectionsPath}/${action}`, forRoot(clientsHandler(action), onlyPost)],
@@ -183,6 +184,9 @@ const onlyPost =
   };
 
 const busyRestoring = errorResponse(503, 'this member is replacing its data with a snapshot');
+
+const responseOf = (result: Result): HttpResponse =>
+  'json' in result ? viewResponse(jsonText(result.json)) : errorResponse(result.status, result.error);
 
 function viewResponse(json: string): HttpResponse {
   const { status, headers, body } = jsonResponse(json);

@@ -1,6 +1,7 @@
 /** The parts of a member that the dashboard's routes read. */
 
 import type { Counters } from '../../base/metrics/counters.js';
+import type { LiveSettings } from '../../member/config/live-settings.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import type { LocalMember } from '../../member/local/local-member.js';
 import type { AppendTimes } from '../../member/peers/append-times.js';
@@ -13,7 +14,7 @@ import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { Repair } from '../../repair/repair.js';
 
-export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'leases' | 'alarms' | 'members'> {
+export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'leases' | 'alarms' | 'members' | 'auth'> {
   readonly member: MemberApi & Pick<LocalMember, 'applied' | 'committed' | 'failedProposals'>;
   readonly node: Pick<RawNode, 'status'>;
   readonly appendTimes: Pick<AppendTimes, 'commits' | 'of'>;
@@ -23,5 +24,6 @@ export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'lea
   readonly repair: Pick<Repair, 'status'>;
   readonly mode: Pick<Mode, 'current'>;
   readonly options: MemberOptions;
+  readonly liveSettings: LiveSettings;
   readonly counters: Counters;
 }

@@ -113,6 +113,26 @@ export type Setting = {
   readonly value: string;
   readonly origin: string;
   readonly about: string;
+  /** Set if the value was changed while the member ran. Null means that the change has no time limit. */
+  readonly remainingMs?: number | null;
+};
+
+/** What a request to `/quorate/configuration/changes` does to one setting. */
+export type SettingEffect = {
+  /** A flag, or a limited client such as `user:billing`. */
+  readonly name: string;
+  /** These three are descriptions, such as `debug` or `1000 revisions`. `atStart` applies again when a change ends. */
+  readonly from: string;
+  readonly to: string;
+  readonly atStart: string;
+  /** The flags, or for a client the quota rule, with the same effect. */
+  readonly permanent: string;
+  /** The member will compact history that it keeps now. */
+  readonly shortensRetention: boolean;
+  /** The change ends before it can cause a compaction. */
+  readonly endsTooSoon: boolean;
+  /** For a client: whether this member has seen it. */
+  readonly isSeen?: boolean;
 };
 
 /** One member's view of the continuous backup. `BackupCounters` describes the fields. */

@@ -20,7 +20,12 @@ function logsOf(tookMs: number, outcome: Outcome): unknown[] {
   const lines: unknown[] = [];
   const log: Logger = { ...silentLogger, debugEnabled: false, warn: (msg, fields) => lines.push([msg, fields]) };
   let nowMs = 0;
-  const times = new ApplyTimes({ log, counters: new ServerCounters(), nowMs: () => nowMs, warningApplyMs: 100 });
+  const times = new ApplyTimes({
+    log,
+    counters: new ServerCounters(),
+    nowMs: () => nowMs,
+    settings: { warningApplyMs: 100 },
+  });
   times.start();
   nowMs = tookMs;
   times.applied(requestField.put, outcome.kind !== 'rejected', entry, outcome);

@@ -20,8 +20,8 @@ export interface ApplyTimesDeps {
   readonly log: Logger;
   readonly counters: ServerCounters;
   readonly nowMs: () => number;
-  /** Logs a warning if an entry takes longer than this to apply. */
-  readonly warningApplyMs: number;
+  /** Logs a warning if an entry takes longer than `warningApplyMs` to apply. */
+  readonly settings: { readonly warningApplyMs: number };
 }
 
 export class ApplyTimes {
@@ -54,7 +54,7 @@ export class ApplyTimes {
     this.#lastAppliedMs = nowMs;
     this.tookMs = tookMs;
     this.#applySeconds.observe(field, success, tookMs / 1000);
-    if (tookMs > this.#deps.warningApplyMs) this.#warnSlow(tookMs, detailsOf(field, request, outcome));
+    if (tookMs > this.#deps.settings.warningApplyMs) this.#warnSlow(tookMs, detailsOf(field, request, outcome));
     if (success) return;
     this.#deps.log.warn('failed to apply request', {
       took: printDuration(tookMs),
@@ -70,11 +70,11 @@ export class ApplyTimes {
   }
 
   #warnSlow(tookMs: number, details: Fields): void {
-    const { log, counters, warningApplyMs } = this.#deps;
+    const { log, counters, settings } = this.#deps;
     counters.slowApplies++;
     log.warn('apply request took too long', {
       took: printDuration(tookMs),
-      'expected-duration': printDuration(warningApplyMs),
+      'expected-duration': printDuration(settings.warningApplyMs),
       prefix: '',
       ...details,
     });

@@ -23,6 +23,7 @@ import type { Applier } from '../applying/applier.js';
 import { ApplyTimes } from '../applying/apply-times.js';
 import type { BetweenEntries } from '../applying/between-entries.js';
 import { CommittedEntries } from '../applying/committed-entries.js';
+import type { LiveSettings } from '../config/live-settings.js';
 import { type MemberOptions, requestTimeoutMsOf, stallElectionTimeouts } from '../config/options.js';
 import type { MemberApi, ProposalWaiter, ReadWaiter, RequestField } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
@@ -61,6 +62,7 @@ export interface LocalMemberDeps {
   readonly mode: Mode;
   readonly permanentStop: PermanentStop;
   readonly ids: RequestIds;
+  readonly liveSettings: Pick<LiveSettings, 'warningApplyMs'>;
   readonly log: Logger;
   readonly counters: ServerCounters;
 }
@@ -152,7 +154,7 @@ export class LocalMember implements MemberApi {
       ids,
       proposals,
       confChanges: this.#confChanges,
-      times: new ApplyTimes({ log, counters, nowMs, warningApplyMs: config.warningApplyMs }),
+      times: new ApplyTimes({ log, counters, nowMs, settings: deps.liveSettings }),
       onTermStarted: (term) => this.#termStarted(term),
       onNoSpace: () => this.listener?.appliedWithoutSpace(),
       onMembersChanged: () => {

@@ -5,6 +5,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { silentLogger } from '../../base/logger.js';
 import { CompactionRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { AutoCompaction } from '../../mvcc/auto-compaction.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { type AutoCompactionDeps, AutoCompactionTask } from './auto-compaction.js';
 
@@ -29,14 +30,14 @@ function stage(retentionMs: number) {
     },
   };
   const run = (ms: number, { clockMs = 0, isIdle = false, stepped = () => {} } = {}) => {
-    const task = new AutoCompactionTask({ mode: 'periodic', retentionMs }, assembled);
+    const task = new AutoCompactionTask({ autoCompaction: { mode: 'periodic', retentionMs } }, assembled);
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
       if (!isIdle) store.revision++;
       task.tick(clockMs + passedMs);
       stepped();
     }
   };
-  return { store, seen, run };
+  return { store, seen, run, assembled };
 }
 
 test('a member that restarts more often than its retention compacts, but never early', () => {
@@ -48,6 +49,31 @@ test('a member that restarts more often than its retention compacts, but never e
     while (store.revision * stepMs < 3 * retentionMs)
       run(300_000 + random.below(retentionMs / 4), { clockMs: random.below(1e9), stepped });
     ok(retainedMs() < 1.25 * retentionMs + hourMs, `${retainedMs()} ms of history are kept`);
+  });
+});
+
+test('whenever the retention changes, a compaction keeps what the one in force keeps, and compactions go on', () => {
+  const periodic = (retentionMs: number): AutoCompaction => ({ mode: 'periodic', retentionMs });
+  forSeeds(20, (random) => {
+    const { store, seen, assembled } = stage(hourMs);
+    const settings: { autoCompaction: AutoCompaction | undefined } = { autoCompaction: undefined };
+    let task = new AutoCompactionTask(settings, assembled);
+    const retainedMs = () => (store.revision - store.compactedRevision) * stepMs;
+    const run = (retentionMs: number, steps: number) => {
+      settings.autoCompaction = retentionMs === Infinity ? undefined : periodic(retentionMs);
+      for (let step = 0; step < steps; step++) {
+        const compactions = seen.targets.length;
+        task.tick(++store.revision * stepMs);
+        if (seen.targets.length > compactions) ok(retainedMs() >= retentionMs, `${retainedMs()} of ${retentionMs} ms`);
+      }
+    };
+    for (let round = 0; round < 30; round++) {
+      run(random.pick([Infinity, 60_000, 600_000, hourMs, 5 * hourMs]), 1 + random.below(random.pick([3, 700])));
+      if (random.below(8) === 0) task = new AutoCompactionTask(settings, assembled);
+    }
+    run(5 * hourMs, 200);
+    run(600_000, 2);
+    ok(retainedMs() < 2 * 600_000, `a shorter retention acts at once, but ${retainedMs()} ms are kept`);
   });
 });
 

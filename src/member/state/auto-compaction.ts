@@ -34,13 +34,18 @@ export interface AutoCompactionDeps {
   readonly log: Logger;
 }
 
+/** The retention may change while the member runs. */
+type RetentionSource = { readonly autoCompaction: AutoCompaction | undefined };
+
 export class AutoCompactionTask {
-  readonly #settings: AutoCompaction;
+  readonly #settings: RetentionSource;
+  /** The retention that `#compactor` follows. */
+  #retention: AutoCompaction | undefined;
   readonly #deps: AutoCompactionDeps;
   #compactor: AutoCompactor | undefined;
   #saveAtMs = 0;
 
-  constructor(settings: AutoCompaction, deps: AutoCompactionDeps) {
+  constructor(settings: RetentionSource, deps: AutoCompactionDeps) {
     this.#settings = settings;
     this.#deps = deps;
   }
@@ -48,13 +53,22 @@ export class AutoCompactionTask {
   /** Must not be called while the store is being replaced. */
   tick(nowMs: number): void {
     const { store, member } = this.#deps;
-    this.#compactor ??= createAutoCompactor(this.#settings, this.#compactable(this.#load()));
+    if (this.#retention !== this.#settings.autoCompaction) this.#followRetention(nowMs);
     const compactor = this.#compactor;
-    const revision = compactor?.tick(nowMs, store.revision, member.isLeader);
-    if (revision !== undefined) this.#compact(revision);
+    if (compactor === undefined) return;
+    const revision = compactor.tick(nowMs, store.revision, member.isLeader);
+    if (revision !== undefined) this.#compact(compactor, revision);
     if (!(compactor instanceof PeriodicCompactor) || nowMs < this.#saveAtMs) return;
     this.#saveAtMs = nowMs + Math.min(compactor.sampleIntervalMs, saveEveryMsMax);
     this.#save(this.#compactable(compactor.samplesAt(nowMs)));
+  }
+
+  /** Samples hold under any retention, so the next compactor inherits them. Saved ones only understate their age. */
+  #followRetention(nowMs: number): void {
+    const previous = this.#compactor;
+    const samples = previous instanceof PeriodicCompactor ? previous.samplesAt(nowMs) : this.#load();
+    this.#retention = this.#settings.autoCompaction;
+    this.#compactor = createAutoCompactor(this.#retention, this.#compactable(samples));
   }
 
   /** The oldest sample of each revision that can still be compacted to. */
@@ -90,15 +104,15 @@ export class AutoCompactionTask {
     committer.recordChanged();
   }
 
-  #compact(revision: number): void {
+  #compact(compactor: AutoCompactor, revision: number): void {
     const { log, member } = this.#deps;
-    const what = `auto ${this.#settings.mode} compaction`;
+    const what = `auto ${this.#retention?.mode} compaction`;
     log.info(`starting ${what}`, { revision });
     const request = create(CompactionRequestSchema, { revision: BigInt(revision) });
     proposeInternal(member, requestField.compaction, toBinary(CompactionRequestSchema, request), (error) => {
       // `compacted` means that another compaction was faster, and the history is already gone.
       const done = error === undefined || error === 'compacted';
-      this.#compactor?.reportResult(done);
+      compactor.reportResult(done);
       if (done) log.info(`completed ${what}`, { revision });
       else log.warn(`failed ${what}`, { revision, error });
     });

@@ -86,6 +86,27 @@ test('new keys are refused at every door, and nested rules all apply', () => {
   deepEqual([put('/other'), member.assembled.alarms.noSpace, member.assembled.leases.size], ['ok', false, 0]);
 });
 
+test('a rule for an address limits all its users together, and no other address', () => {
+  const { cluster, member } = started({ address: '0:0:0:0:0:0:0:1', requestsPerSecond: '2' });
+  const method = member.server.services.methods.get('/etcdserverpb.KV/Range');
+  ok(method);
+  const errorsFrom = (peer: string) => {
+    const calls = ['ann', 'bob', 'root', 'ann', 'bob', 'root'].map((token) => {
+      const call = Object.assign(new RecordingCall(method, '/etcdserverpb.KV/Range', { token }), { peer });
+      call.write(toBinary(KV.method.range.input, create(KV.method.range.input, { key: utf8('a') })));
+      return call;
+    });
+    cluster.until(() => calls.every(({ ended }) => ended), 'the responses');
+    return calls.flatMap(({ status }) => status?.text || []);
+  };
+  deepEqual(errorsFrom('[::2]:7'), []);
+  const errors = errorsFrom('[::1]:7');
+  equal(errors.length, 2);
+  match(errors[0] ?? '', /rate limit exceeded: address ::1 uses \d+ of 2 \(requestsPerSecond, rule 1\)/);
+  for (const rule of [{ address: '10.0.0.7:80' }, { address: '10.0.0.0/8' }, { address: '::1', watches: '1' }])
+    equal(rulesFromYaml({ rules: [{ requestsPerSecond: '1', ...rule }] }).ok, false);
+});
+
 test('updates have a margin, and small ones have it even far above the limit', () => {
   const { send, put, setRules } = started({ prefix: '', liveBytes: '1MB' });
   equal(put('a', 999_000), 'ok');

@@ -1,5 +1,5 @@
 /**
- * Enforces the rules of `--quotas-file`: admits, delays or rejects each request just before its handler runs.
+ * Enforces the quota rules: admits, delays or rejects each request just before its handler runs.
  *
  *     above a size    this member catches up with the leader, checks again, and only then rejects
  *     below a size    a member that lags catches up first, because its counts lack the writes that it has forwarded
@@ -54,11 +54,16 @@ export class QuotaGate {
     this.#deps = deps;
   }
 
+  /** While this is false, requests need not pass the gate. */
+  get hasRules(): boolean {
+    return this.#deps.quotas.hasRules;
+  }
+
   /** Returns true if the request may start now. Otherwise it is rejected, or is later passed to `resume`. */
   admit(call: Call, bytes: Bytes, resume: Resume, hasCaughtUp = false): boolean {
     const { quotas, responder } = this.#deps;
-    const request = quotas.rules.length === 0 ? 'exempt' : classifyRequest(call.path, bytes, this.#deps);
-    if (request === 'exempt' || (request === 'counted' && !quotas.hasUserRules)) return true;
+    const request = classifyRequest(call.path, bytes, this.#deps);
+    if (request === 'exempt' || (request === 'counted' && !quotas.hasClientRules)) return true;
     const { guard, member } = responder;
     const caller = guard.identify(call);
     if (typeof caller === 'string') return true;
@@ -80,11 +85,12 @@ export class QuotaGate {
       return false;
     }
     const user = quotas.hasUserRules ? userOf(quotas, guard, call, caller) : undefined;
-    if (growth?.isExempt(user)) return true;
-    const throttled = quotas.throttle(user, growth, this.#mayWait(call) ? waitMsMax : 0);
+    const clients = [user, quotas.address(call.peer)].filter((each) => each !== undefined);
+    if (growth?.isExempt(clients)) return true;
+    const throttled = quotas.throttle(clients, growth, this.#mayWait(call) ? waitMsMax : 0);
     if (throttled === 0) return true;
     if (typeof throttled === 'number') this.#delay(call, bytes.slice(), throttled, resume);
-    else if (growth !== undefined && this.#tryUseReserve(user, growth))
+    else if (growth !== undefined && this.#tryUseReserve(clients, growth))
       this.#delay(call, bytes.slice(), waitMsMax, resume);
     else this.#rejectSlowly(call, throttled);
     return false;
@@ -122,12 +128,12 @@ export class QuotaGate {
   }
 
   /** Charges an update to the rate reserve for its kind. Returns false if there is none or it is exhausted. */
-  #tryUseReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
+  #tryUseReserve(clients: readonly Tenant[], growth: WriteGrowth): boolean {
     const { reserveBudget, firstKey } = growth;
     if (reserveBudget === undefined || !this.#deps.queue.isBelow(2)) return false;
     const name = reserveBudget === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
     if (name !== undefined && this.#reservePutKeys.has(name)) return false;
-    if (typeof this.#deps.quotas.throttle(user, growth, waitMsMax, reserveBudget) !== 'number') return false;
+    if (typeof this.#deps.quotas.throttle(clients, growth, waitMsMax, reserveBudget) !== 'number') return false;
     if (name !== undefined) this.#reservePutKeys.add(name);
     return true;
   }

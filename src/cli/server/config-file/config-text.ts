@@ -31,7 +31,7 @@ export function configText(config: Config, origins: Origins): string {
   return formatGroup(root, '');
 }
 
-/** Lists the effective configuration for the dashboard. */
+/** Lists the effective configuration for the dashboard and `quoratectl config get`. */
 export const settingsOf = (config: Config, origins: Origins): readonly Setting[] =>
   optionNames.map((name) => ({
     flag: anyOption(name).flag,

@@ -102,7 +102,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       extensiveMetrics: config.metrics === 'extensive',
       gateway: config.enableGrpcGateway,
       page: config.ui === 'off' ? undefined : loadDashboard(config.ui === 'on'),
-      settings: config.ui === 'off' ? undefined : settingsOf(config, origins),
+      settings: settingsOf(config, origins),
       features: featureNames.map((name) => [name, featureGates[name].stage, featureEnabled(config.featureGates, name)]),
       profiler: await profilerOf(config),
     },

@@ -12,6 +12,9 @@ import type { Session } from './session.js';
 /** The first endpoint that was tried does not have the route. */
 export class RouteMissing extends Failure {}
 
+/** The member has understood the request, and the message is its reason for rejecting it. */
+export class RequestRejected extends Failure {}
+
 export class QuorateApi {
   readonly #session: Session;
   /** Names the requested information in error messages. */
@@ -30,6 +33,8 @@ export class QuorateApi {
   async fetch(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
     let [reason, isDenied] = ['', false];
     let firstStatus: number | undefined;
+    // Without a token, the request would run as the certificate's user, or leave a rejection in the audit log.
+    if (this.#token === '' && (method !== 'GET' || this.#session.text('cert') !== '')) await this.#logIn();
     for (const endpoint of new Set([...this.#endpoints, ...(await endpointsOf(this.#session))])) {
       const send = () =>
         requestAt(this.#session, endpoint, {
@@ -46,6 +51,7 @@ export class QuorateApi {
         this.#endpoints = [endpoint];
         return parseJson(reply.body);
       }
+      if (reply.status === 422) throw new RequestRejected(visibleText(reply.body.trim()), exitCode.badArguments);
       // Keep a permission error, which says more than the failure of a later endpoint.
       if (isDenied) continue;
       // The request was meant for another member, whose failure is the reason.

@@ -28,6 +28,7 @@ import { lockCommand } from './concurrency/lock.js';
 import { locksCommand } from './concurrency/locks.js';
 import { queueCommand } from './concurrency/queue.js';
 import { servicesCommand } from './concurrency/services.js';
+import { configCommand } from './config/config.js';
 import { contextCommand } from './context/context.js';
 import { copyCommand, moveCommand } from './data/copy.js';
 import { diffCommand } from './data/diff.js';
@@ -95,6 +96,7 @@ export const quoratectl: Command = {
     historyCommand,
     diffCommand,
     backupCommand,
+    configCommand,
     doctorCommand,
     migrateCommand,
     reconcileCommand,

@@ -7,7 +7,7 @@ import { visibleText } from '../../base/text/visible-text.js';
 import { EtcdError } from '../../client/errors.js';
 import { spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
-import { amountText } from '../../diagnosis/quotas.js';
+import { amountText, ruleText } from '../../diagnosis/quotas.js';
 import { type KeyValue, kvService } from '../../gen/api.js';
 import type { Headroom } from '../../http/ui-api/headroom-view.js';
 import { marginOf } from '../../quotas/tenant.js';
@@ -156,7 +156,7 @@ export async function warnOfLoad(
   for (const { rule, max } of quotas.rates)
     if (load.perSecond > max)
       session.output.err(
-        `${warningPrefix} your user needs ${load.perSecond}, but may use ${max} (requestsPerSecond, rule ${rule}).\n`,
+        `${warningPrefix} your user needs ${load.perSecond}, but may use ${max} (requestsPerSecond, ${ruleText(rule)}).\n`,
       );
   const projection = new Projection(quotas);
   const bytes = pairOverheadBytes + under.length + load.bytesEach;

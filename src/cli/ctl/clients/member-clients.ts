@@ -5,7 +5,7 @@ import { EtcdError } from '../../../client/errors.js';
 import type { ClientsReport, ClientsSummary } from '../../../diagnosis/clients.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { ClientAction } from '../../../http/ui-api/client-routes.js';
-import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from '../diagnostics/member-info.js';
+import { findMemberInfos, type MemberInfo } from '../diagnostics/member-info.js';
 import { exitCode, Failure, goErrorText, isExpected } from '../failure.js';
 import { QuorateApi, RouteMissing } from '../quorate-api.js';
 import type { Session } from '../session.js';
@@ -85,11 +85,7 @@ export class MemberClients {
 
 /** Returns all members, sorted by name. One that does not respond has no status. */
 export async function findMemberClients(session: Session): Promise<MemberClients[]> {
-  session.configure();
-  const timeoutMs = Math.max(2000, session.durationMs('dial-timeout'));
-  const infos = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
-  const own = withoutForeign(infos);
-  return infos.map((info) => new MemberClients(session, own.includes(info) ? info : { ...info, status: undefined }));
+  return (await findMemberInfos(session)).map((info) => new MemberClients(session, info));
 }
 
 export const examineAll = (members: readonly MemberClients[]): Promise<ExaminedMember[]> =>

@@ -14,6 +14,7 @@ import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
+import { fetchSettings, type MemberSettings } from '../config/member-settings.js';
 import { connectionFlagsOf } from '../context/connection-flags.js';
 import { badArguments, exitCode, Failure, goErrorText, isExpected } from '../failure.js';
 import { groups } from '../groups.js';
@@ -29,6 +30,7 @@ import { backupLine, type Finding } from './finding-text.js';
 import { fetchMemberInfo, findMembers, type MemberInfo, withoutForeign } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readinessFindings } from './readiness.js';
+import { changeLines, settingFindings } from './setting-findings.js';
 import { SupportBundle } from './support-bundle.js';
 import { heavyClientLines, quotaLines, readUsage, watcherLines } from './usage-text.js';
 
@@ -58,7 +60,11 @@ It exits with 1 if something is broken.`,
       throw cause;
     });
     const { members } = observed;
-    const findings = await findingsOf(session, observed);
+    const settings = await settingsOf(session, observed);
+    const findings = [
+      ...(await findingsOf(session, observed)),
+      ...settingFindings(settings, connectionFlagsOf(session)),
+    ];
     for (const { level, text, remedy } of findings) {
       session.print([colored(level === 'broken' ? 'red' : 'yellow', text), '\n']);
       session.print(remedy.map((line) => `    ${line}\n`));
@@ -66,6 +72,7 @@ It exits with 1 if something is broken.`,
     if (findings.length === 0) session.print(colored('green', `All is well with ${membersText(members.length)}.\n`));
     session.print(replicaLine(members));
     session.print(releaseLine(members));
+    session.print(changeLines(settings));
     const backups = backupAgesOf(stateOf(observed));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
     session.print(await backupProblems(session, observed));
@@ -115,6 +122,16 @@ async function saveBundle(session: Session, members: readonly MemberInfo[] | und
     session.output.err(`Warning: the bundle lacks ${visibleText(withoutCredentials(line))}\n`);
   session.print(
     `Saved ${visibleText(path)}. It has the names and addresses of members, but no keys, values or secrets.\n`,
+  );
+}
+
+/** Only root may read the settings, and its login needs a leader. */
+async function settingsOf(session: Session, { members }: ClusterObservations): Promise<readonly MemberSettings[]> {
+  const own = withoutForeign(members);
+  const unread = own.map((info) => ({ info, settings: undefined }));
+  if (!own.some(({ status }) => status?.leader)) return unread;
+  return fetchSettings(session, own, timeoutMsOf(session)).catch((cause: unknown) =>
+    isExpected(cause) ? unread : Promise.reject(cause),
   );
 }
 

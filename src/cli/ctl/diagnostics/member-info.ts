@@ -257,6 +257,15 @@ export function withoutForeign(members: readonly MemberInfo[]): readonly MemberI
   return members.filter((member) => !foreign.includes(member));
 }
 
+/** Returns all members, sorted by name. One that does not respond, or belongs to another cluster, has no status. */
+export async function findMemberInfos(session: Session): Promise<MemberInfo[]> {
+  session.configure();
+  const timeoutMs = Math.max(2000, session.durationMs('dial-timeout'));
+  const infos = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
+  const own = withoutForeign(infos);
+  return infos.map((info) => (own.includes(info) ? info : { ...info, status: undefined }));
+}
+
 /** The endpoints at which members of this cluster have responded. */
 export const responsiveEndpoints = (members: readonly MemberInfo[]): readonly string[] =>
   withoutForeign(members).flatMap(({ status, endpoint }) => (status === undefined ? [] : endpoint));

@@ -8,6 +8,7 @@ import { idToHex } from '../../../base/ids.js';
 import { redacted, redactValue, withoutCredentials, withoutPassword } from '../../../base/text/redact.js';
 import { visibleJson, visibleLines } from '../../../base/text/visible-text.js';
 import { productVersion } from '../../../base/version.js';
+import { isClientName } from '../../../diagnosis/settings.js';
 import { writeOutput } from '../../../disk/offline/output-file.js';
 import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
 import { endpointsOf } from '../connect.js';
@@ -23,7 +24,7 @@ const harmlessDetails = ['req_size', 'revision', 'response_count', 'response_rev
 const privateSetting = /token|prefix|kms|^discovery$/;
 
 const redactSetting = ({ flag, value, origin }: Setting) => ({
-  flag,
+  flag: isClientName(flag) ? flag.replace(/:.*/s, `:${redacted}`) : flag,
   value: origin === 'default' ? value : privateSetting.test(flag) ? redacted : redactValue(flag, value),
   origin,
 });

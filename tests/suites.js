@@ -654,6 +654,7 @@ export const suites = [
     commands: [
       oneByOne('tests/e2e/operators.test.js', 'tests/e2e/reconcile.test.js'),
       nodeTest('tests/e2e/usage.test.js'),
+      nodeTest('tests/e2e/settings.test.ts'),
       nodeTest('tests/e2e/prompts.test.js'),
       nodeTest('tests/e2e/unattended.test.js'),
       nodeTest('tests/e2e/mirror.test.js'),

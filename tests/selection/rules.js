@@ -111,7 +111,7 @@ export const rules = [
     `simulator-applications client-gaps drain proxy grpc-proxy twin costly-requests failover limits memory guards
      ways-in certificates etcd-e2e`,
   ),
-  rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
+  rule('quotas', 'src/quotas/', 'quotas* operators alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),
   rule('backups', 'src/backup/', 'backup* dashboard procedures helm* vm-chart archive release'),
   rule(
@@ -124,7 +124,7 @@ export const rules = [
   rule('`quorate/testing` and `quorate dev`', 'src/testing/ src/cli/dev/', `documents ${packed}`),
   rule(
     'quoratectl',
-    'src/cli/ctl/',
+    'src/cli/ctl/ src/cli/migrate/ src/cli/reconcile/',
     `ctl v2 drain operators screens quotas diagnosis etcd-e2e etcd-common documents procedures replacement replicas
      moving utl guards certificates upgrade backup* dashboard kubernetes-objects platform ${deployed}`,
   ),
@@ -153,6 +153,7 @@ export const rules = [
     `${packed} deploy archive release`,
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages installs long'),
+  rule('a guide that runs as a test', 'docs/how-to/settings.md', 'operators'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
   rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long'),

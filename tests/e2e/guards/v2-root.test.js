@@ -64,6 +64,14 @@ test('one member', async (t) => {
       equal((await post(path)).status, 403, path);
   });
 
+  await t.test('a change of settings needs root', async () => {
+    const line = 'config set log-level=warn';
+    const options = { program: 'quoratectl' };
+    for (const user of ['', ' --user=ada:pw'])
+      match(await ctl(member, line + user, options), /^failed: .*0 of 1 members/);
+    match(await ctl(member, `${line} --user=root:pw`, options), /log-level is warn/);
+  });
+
   await t.test('a heap snapshot and the log level need root', async () => {
     for (const path of ['/debug/pprof/heap.heapsnapshot', '/config/local/log'])
       for (const headers of [{}, basic('ada:pw')]) equal((await fetch(member.url + path, { headers })).status, 403);

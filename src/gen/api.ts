@@ -197,23 +197,25 @@ export interface RangeRequest {
   readonly maxModRevision: number;
   readonly minCreateRevision: number;
   readonly maxCreateRevision: number;
+  readonly glob: Bytes;
 }
 export const RangeRequest: Table<RangeRequest> = {
-  fields: () => numbered([
-    ['key', 'bytes'],
-    ['rangeEnd', 'bytes'],
-    ['limit', 'int'],
-    ['revision', 'int'],
-    ['sortOrder', 'int'],
-    ['sortTarget', 'int'],
-    ['serializable', 'bool'],
-    ['keysOnly', 'bool'],
-    ['countOnly', 'bool'],
-    ['minModRevision', 'int'],
-    ['maxModRevision', 'int'],
-    ['minCreateRevision', 'int'],
-    ['maxCreateRevision', 'int'],
-  ]),
+  fields: () => [
+    ['key', 1, 'bytes', 'plain'],
+    ['rangeEnd', 2, 'bytes', 'plain'],
+    ['limit', 3, 'int', 'plain'],
+    ['revision', 4, 'int', 'plain'],
+    ['sortOrder', 5, 'int', 'plain'],
+    ['sortTarget', 6, 'int', 'plain'],
+    ['serializable', 7, 'bool', 'plain'],
+    ['keysOnly', 8, 'bool', 'plain'],
+    ['countOnly', 9, 'bool', 'plain'],
+    ['minModRevision', 10, 'int', 'plain'],
+    ['maxModRevision', 11, 'int', 'plain'],
+    ['minCreateRevision', 12, 'int', 'plain'],
+    ['maxCreateRevision', 13, 'int', 'plain'],
+    ['glob', 100, 'bytes', 'plain'],
+  ],
 };
 
 export interface RangeResponse {
@@ -221,14 +223,16 @@ export interface RangeResponse {
   readonly kvs: readonly KeyValue[];
   readonly more: boolean;
   readonly count: number;
+  readonly filtered?: boolean | undefined;
 }
 export const RangeResponse: Table<RangeResponse> = {
-  fields: () => numbered([
-    ['header', 'message', 'optional', ResponseHeader],
-    ['kvs', 'message', 'list', KeyValue],
-    ['more', 'bool'],
-    ['count', 'int'],
-  ]),
+  fields: () => [
+    ['header', 1, 'message', 'optional', ResponseHeader],
+    ['kvs', 2, 'message', 'list', KeyValue],
+    ['more', 3, 'bool', 'plain'],
+    ['count', 4, 'int', 'plain'],
+    ['filtered', 100, 'bool', 'plain'],
+  ],
 };
 
 export interface PutRequest {
@@ -265,13 +269,15 @@ export interface DeleteRangeRequest {
   readonly key: Bytes;
   readonly rangeEnd: Bytes;
   readonly prevKv: boolean;
+  readonly glob: Bytes;
 }
 export const DeleteRangeRequest: Table<DeleteRangeRequest> = {
-  fields: () => numbered([
-    ['key', 'bytes'],
-    ['rangeEnd', 'bytes'],
-    ['prevKv', 'bool'],
-  ]),
+  fields: () => [
+    ['key', 1, 'bytes', 'plain'],
+    ['rangeEnd', 2, 'bytes', 'plain'],
+    ['prevKv', 3, 'bool', 'plain'],
+    ['glob', 100, 'bytes', 'plain'],
+  ],
 };
 
 export interface DeleteRangeResponse {
@@ -327,6 +333,7 @@ export interface Compare {
   readonly value?: Bytes | undefined;
   readonly lease?: bigint | undefined;
   readonly rangeEnd: Bytes;
+  readonly glob: Bytes;
 }
 export const Compare: Table<Compare> = {
   fields: () => [
@@ -339,6 +346,7 @@ export const Compare: Table<Compare> = {
     ['value', 7, 'bytes', 'optional'],
     ['lease', 8, 'id', 'optional'],
     ['rangeEnd', 64, 'bytes', 'plain'],
+    ['glob', 100, 'bytes', 'plain'],
   ],
 };
 
@@ -474,18 +482,20 @@ export interface WatchCreateRequest {
   readonly prevKv: boolean;
   readonly watchId: number;
   readonly fragment: boolean;
+  readonly glob: Bytes;
 }
 export const WatchCreateRequest: Table<WatchCreateRequest> = {
-  fields: () => numbered([
-    ['key', 'bytes'],
-    ['rangeEnd', 'bytes'],
-    ['startRevision', 'int'],
-    ['progressNotify', 'bool'],
-    ['filters', 'int', 'list'],
-    ['prevKv', 'bool'],
-    ['watchId', 'int'],
-    ['fragment', 'bool'],
-  ]),
+  fields: () => [
+    ['key', 1, 'bytes', 'plain'],
+    ['rangeEnd', 2, 'bytes', 'plain'],
+    ['startRevision', 3, 'int', 'plain'],
+    ['progressNotify', 4, 'bool', 'plain'],
+    ['filters', 5, 'int', 'list'],
+    ['prevKv', 6, 'bool', 'plain'],
+    ['watchId', 7, 'int', 'plain'],
+    ['fragment', 8, 'bool', 'plain'],
+    ['glob', 100, 'bytes', 'plain'],
+  ],
 };
 
 export interface WatchCancelRequest {
@@ -513,6 +523,7 @@ export interface WatchResponse {
   readonly cancelReason: string;
   readonly fragment: boolean;
   readonly events: readonly Event[];
+  readonly filtered?: boolean | undefined;
 }
 export const WatchResponse: Table<WatchResponse> = {
   fields: () => [
@@ -524,6 +535,7 @@ export const WatchResponse: Table<WatchResponse> = {
     ['cancelReason', 6, 'string', 'plain'],
     ['fragment', 7, 'bool', 'plain'],
     ['events', 11, 'message', 'list', Event],
+    ['filtered', 100, 'bool', 'plain'],
   ],
 };
 

@@ -84,10 +84,11 @@ test('a store forgets its counts when its content is replaced', () => {
 
 test('abandoned lists and huge keys take bounded memory', () => {
   const counts = new PageCounts();
+  const keysFrom = (key: Uint8Array, revision: number) => ({ revision, key, end: noBytes, glob: noBytes });
   const [key, huge] = [utf8('k'), new Uint8Array(1 << 20)];
-  for (let revision = 1; revision <= 1000; revision++) counts.add(revision, key, noBytes, 5);
-  counts.add(1, huge, noBytes, 5);
-  equal(counts.take(1000, key, noBytes), 5);
-  equal(counts.take(1, key, noBytes), undefined);
-  equal(counts.take(1, huge, noBytes), undefined);
+  for (let revision = 1; revision <= 1000; revision++) counts.add(keysFrom(key, revision), 5);
+  counts.add(keysFrom(huge, 1), 5);
+  equal(counts.take(keysFrom(key, 1000)), 5);
+  equal(counts.take(keysFrom(key, 1)), undefined);
+  equal(counts.take(keysFrom(huge, 1)), undefined);
 });

@@ -11,20 +11,25 @@
  *
  * For a sorted or filtered range, keys are selected first (`range-selection.ts`). They are kept as numeric columns, 28
  * bytes a key, without their values.
+ *
+ * With a pattern, the cursor scans a view of the index that has only the matching keys (`matching-scan.ts`).
  */
 
 import { type Bytes, compareBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
+import type { Glob } from '../base/keys/glob.js';
 import { endOfKey } from '../base/keys/range-ends.js';
 import { Budget, cost, finish, valueCost, type Work } from '../base/tasks/work.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
 import type { ErrorName } from '../wire/errors.js';
+import { filteredBytes, writeFiltered } from '../wire/messages/glob-fields.js';
 import { KeyValue, keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { RangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize, writeRangeKvPrefix, writeRangeTrailer } from '../wire/messages/kv-responses.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
-import type { PageCounts } from './page-counts.js';
+import { matchingKeysOf, type ScannedIndex } from './matching-scan.js';
+import type { CountedKeys, PageCounts } from './page-counts.js';
 import type { DetachStatus, PinnedReader } from './pins.js';
 import type { RangeEntries } from './range-entries.js';
 import { RangeQuery, valueSource } from './range-query.js';
@@ -35,7 +40,7 @@ import type { Store } from './store.js';
 export class RangeCursor implements PinnedReader {
   /** The revision that this range reads. */
   revision = 0;
-  /** Number of keys in the range at that revision, regardless of limit and filters. */
+  /** Number of keys in the range that match the pattern, if any, regardless of limit and revision filters. */
   count = 0;
   /** True when the limit cut off some keys. */
   more = false;
@@ -72,6 +77,7 @@ export class RangeCursor implements PinnedReader {
   readonly #state = new KeyState();
   /** Undefined means "to the last key". */
   #end: Bytes | undefined;
+  #glob: Glob | undefined;
   #isPinned = false;
 
   // Progress of the plan.
@@ -83,7 +89,7 @@ export class RangeCursor implements PinnedReader {
   /** The key where the walk continues. */
   #nextKey: Bytes = noBytes;
   #kvsBytes = 0;
-  /** The count cache. Set only for a paginated read at an older revision. */
+  /** The count cache. Set only for a paginated read at an older revision or with a pattern. */
   #pageCounts: PageCounts | undefined;
   /** The first key beyond the limit. Set only with `#pageCounts` or `kvsOnly`. */
   #nextPageKey: Bytes = noBytes;
@@ -155,11 +161,11 @@ export class RangeCursor implements PinnedReader {
   }
 
   /** Begins the response to `request`. The cursor copies the request's bytes if it needs them beyond this turn. */
-  open(request: RangeRequest): ErrorName | undefined {
+  open(request: RangeRequest, glob?: Glob): ErrorName | undefined {
     const { revision, compactedRevision } = this.#store;
     if (request.revision > revision) return 'futureRevision';
     if (request.revision > 0 && request.revision < compactedRevision) return 'compacted';
-    this.openAt(request, revision);
+    this.openAt(request, revision, glob);
     return this.#store.checkMemory(this.heldBytes);
   }
 
@@ -167,11 +173,12 @@ export class RangeCursor implements PinnedReader {
    * Like `open`, for a revision that is known to be readable. `newest` counts as the newest revision; in a transaction
    * it is the transaction's own.
    */
-  openAt(request: RangeRequest, newest: number): void {
+  openAt(request: RangeRequest, newest: number, glob?: Glob): void {
     check(!this.#isPinned, 'a cursor is done or closed before it is reused');
     this.revision = request.revision > 0 ? request.revision : newest;
     this.#reset();
     this.#query.read(request);
+    this.#glob = glob;
     const { key } = request;
     if (request.rangeEndStart === request.rangeEndEnd) this.#planOne(key);
     else this.#planMany(key, request.rangeEnd);
@@ -195,7 +202,7 @@ export class RangeCursor implements PinnedReader {
     const { index } = this.#store;
     const query = this.#query;
     if (query.needsSelection) this.#beginSelection();
-    if (index.findAt(key, this.#indexRevision, state)) this.#visitKey(key, state);
+    if (index.findAt(key, this.#indexRevision, state) && this.#glob?.matches(key) !== false) this.#visitKey(key, state);
     if (query.needsSelection) finish(this.#selection.end());
     this.#finishPlan();
   }
@@ -207,10 +214,10 @@ export class RangeCursor implements PinnedReader {
       this.#finishPlan();
       return;
     }
-    // The index counts keys at the newest revision without a walk. At an older revision it has to walk them.
+    // The index counts keys at the newest revision without a walk. An older revision or a pattern needs one.
     const { countOnly, needsSelection, walkLimit } = this.#query;
     if (this.kvsOnly && !countOnly) this.#countKnown = true;
-    else if (this.#indexRevision === 0 && (countOnly || walkLimit > 0)) {
+    else if (this.#indexRevision === 0 && (countOnly || walkLimit > 0) && this.#glob === undefined) {
       this.#countKnown = true;
       this.count = this.#store.index.count(key, this.#end, 0);
       if (countOnly) return this.#finishPlan();
@@ -230,6 +237,10 @@ export class RangeCursor implements PinnedReader {
     return this.#store.indexRevisionOf(this.revision);
   }
 
+  get #keys(): ScannedIndex {
+    return this.#glob === undefined ? this.#store.index : matchingKeysOf(this.#store.index, this.#glob);
+  }
+
   /** Continues planning at a cost of about `costMax`. Returns true when the plan is complete. */
   plan(costMax = Number.POSITIVE_INFINITY): boolean {
     this.#budget.left = costMax;
@@ -247,7 +258,7 @@ export class RangeCursor implements PinnedReader {
   /** Continues the walk by at most `keysMax` keys. Returns true at the end of the range. */
   #walk(keysMax: number): boolean {
     const counted = this.#counted;
-    const next = this.#store.index.scan(this.#nextKey, this.#end, this.#indexRevision, this.#visitor, keysMax);
+    const next = this.#keys.scan(this.#nextKey, this.#end, this.#indexRevision, this.#visitor, keysMax);
     this.#budget.left -= cost.key * (next === undefined ? this.#counted - counted : keysMax);
     if (next !== undefined) this.#nextKey = next;
     return next === undefined;
@@ -294,16 +305,19 @@ export class RangeCursor implements PinnedReader {
     if (this.returnedCount === this.#query.walkLimit) this.#nextPageKey = key.slice();
     // Some clients begin a page with the last key of the previous one.
     if (this.#countKnown || this.returnedCount > 1) return;
-    const remaining = counts.take(this.revision, key, this.#end ?? noBytes);
+    const remaining = counts.take(this.#remainderFrom(key));
     if (remaining === undefined) return;
     this.#countKnown = true;
     this.count = this.returnedCount + remaining;
   }
 
+  #remainderFrom(key: Bytes): CountedKeys {
+    return { revision: this.revision, key, end: this.#end ?? noBytes, glob: this.#glob?.source ?? noBytes };
+  }
+
   #finishPlan(): void {
     if (!this.#countKnown) this.count = this.#counted;
-    if (this.more)
-      this.#pageCounts?.add(this.revision, this.#nextPageKey, this.#end ?? noBytes, this.count - this.returnedCount);
+    if (this.more) this.#pageCounts?.add(this.#remainderFrom(this.#nextPageKey), this.count - this.returnedCount);
     this.#selecting = undefined;
     if (this.#isSelected) {
       const { returnedCount, matchedCount, kvsBytes, entries, order } = this.#selection;
@@ -319,11 +333,12 @@ export class RangeCursor implements PinnedReader {
     if (!this.kvsOnly) this.addTrailer(this.count);
   }
 
-  /** Ends a planned body with `more` and `count`. A part of a larger response gets them only if it is the last. */
+  /** Ends a planned body with `more`, `count` and `filtered`. A part of a larger response gets them only if it is the last. */
   addTrailer(count: number): void {
     this.kvsOnly = false;
     this.count = count;
     this.bodyBytes = this.#kvsBytes + (this.more ? 2 : 0) + (count === 0 ? 0 : 1 + varintSize(count));
+    if (this.#glob !== undefined) this.bodyBytes += filteredBytes;
   }
 
   /** The key at which the next part begins, for a planned `kvsOnly` range with `more` that is not written yet. */
@@ -442,12 +457,15 @@ export class RangeCursor implements PinnedReader {
     if (this.#isTailWritten || this.kvsOnly) return false;
     this.#isTailWritten = true;
     writeRangeTrailer(this.#staged, this.more, this.count);
+    if (this.#glob !== undefined) writeFiltered(this.#staged);
     return true;
   }
 
   #extendWindow(): void {
     this.progress++;
-    this.#fillCost += this.#window.extend(this.#store.index, this.#end, this.#indexRevision);
+    const scanCost = this.#window.extend(this.#keys, this.#end, this.#indexRevision);
+    // The window does not count the keys that a pattern has skipped.
+    this.#fillCost += this.#glob === undefined ? scanCost : workSizes.readCost / 2;
   }
 
   /** Pins the revision beyond this turn. `plan` and `fill` do so themselves when they stop early. */

@@ -9,7 +9,8 @@ import type { KeyValue } from '../wire/messages/key-value.js';
 import { writeRangeKvPrefix } from '../wire/messages/kv-responses.js';
 import { highOf, lowOf } from '../wire/proto/int64.js';
 import type { Writer } from '../wire/proto/writer.js';
-import type { KeyIndex, KeyState, KeyVisitor } from './key-index.js';
+import type { KeyState, KeyVisitor } from './key-index.js';
+import type { ScannedIndex } from './matching-scan.js';
 import { RangeEntries } from './range-entries.js';
 import { type RangeQuery, valueSource } from './range-query.js';
 
@@ -108,7 +109,7 @@ export class RangeWindow extends RangeEntries {
   }
 
   /** Adds keys from `nextKey` on, until the window is full or the scan has used its share. Returns the cost. */
-  extend(index: KeyIndex, end: Bytes | undefined, revision: number): number {
+  extend(index: ScannedIndex, end: Bytes | undefined, revision: number): number {
     const from = this.nextKey;
     if (from === undefined) return 0;
     this.nextKey = undefined;

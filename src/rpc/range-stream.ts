@@ -4,11 +4,12 @@
  * A chunk is never built. Its values stay in the store until the client can take them, as those of a `Range` do.
  *
  * Source: etcd's `rangeStream`. The first chunk has 10 keys. The number doubles while chunks are small, and halves when
- * they are large. Only the last chunk has the header, `more` and `count`.
+ * they are large. Only the last chunk has the header, `more`, `count` and `filtered`.
  */
 
 import { rangeStreamAttributes } from '../apply/kind-attributes.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
+import { Glob } from '../base/keys/glob.js';
 import type { Work } from '../base/tasks/work.js';
 import { workSizes } from '../base/tasks/work-sizes.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -60,8 +61,10 @@ export class RangeStreamMethod extends LargeResponseMethod implements Method {
     }
     const error = validateRangeStream(request);
     if (error !== undefined) return reject(call, error);
+    const glob = request.glob && Glob.parse(request.glob);
+    if (typeof glob === 'string') return reject(call, glob);
     call.span?.child('range_streaming', rangeStreamAttributes(request));
-    const stream = new RangeStream(call, request, this.#deps);
+    const stream = new RangeStream(call, request, glob, this.#deps);
     const send = () => LargeResponse.start(call, stream.slices(), { taskQueue, isRead: true });
     if (request.serializable || responder.member.canReadLocally) send();
     else responder.member.readIndex(new PendingRead(call, send));
@@ -71,6 +74,7 @@ export class RangeStreamMethod extends LargeResponseMethod implements Method {
 class RangeStream {
   readonly #call: Call;
   readonly #request: RangeRequest;
+  readonly #glob: Glob | undefined;
   readonly #deps: RangeStreamDeps;
   readonly #cursor: RangeCursor;
   readonly #limit: number;
@@ -79,9 +83,10 @@ class RangeStream {
   #sentKeys = 0;
   #headerRevision = 0;
 
-  constructor(call: Call, request: RangeRequest, deps: RangeStreamDeps) {
+  constructor(call: Call, request: RangeRequest, glob: Glob | undefined, deps: RangeStreamDeps) {
     this.#call = call;
     this.#request = request;
+    this.#glob = glob;
     this.#deps = deps;
     this.#cursor = new RangeCursor(deps.store);
     this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
@@ -115,7 +120,7 @@ class RangeStream {
       this.#sentKeys += cursor.returnedCount;
       this.#nextKey = cursor.more ? cursor.keyOfNextPart() : noBytes;
       const keysBytes = key.length + this.#nextKey.length + 2 * rangeEnd.length;
-      yield* untilReserved(call, streamedBytes + cursor.windowBytes + 2 * keysBytes);
+      yield* untilReserved(call, streamedBytes + cursor.windowBytes + 2 * keysBytes + (this.#glob?.sizeBytes ?? 0));
       const isLast = !cursor.more || this.#sentKeys === this.#limit;
       if (isLast) {
         const left = cursor.more ? yield* this.#countRemaining() : 0;
@@ -142,7 +147,7 @@ class RangeStream {
     cursor.kvsOnly = true;
     cursor.isShortOfMemory = this.#deps.transit?.isTight === true;
     for (;;) {
-      const error = cursor.open(this.#nextRequest(this.#chunkKeys, request.countOnly));
+      const error = cursor.open(this.#nextRequest(this.#chunkKeys, request.countOnly), this.#glob);
       if (error !== undefined) return error;
       while (!cursor.plan(workSizes.readCost) && !cursor.isInvalid) yield;
       if (cursor.isInvalid) return 'compacted';
@@ -175,7 +180,7 @@ class RangeStream {
   *#countRemaining(): Work<number | ErrorName> {
     const cursor = new RangeCursor(this.#deps.store);
     try {
-      const error = cursor.open(this.#nextRequest(0, true));
+      const error = cursor.open(this.#nextRequest(0, true), this.#glob);
       if (error !== undefined) return error;
       while (!cursor.plan(workSizes.readCost) && !cursor.isInvalid) yield;
       return cursor.isInvalid ? 'compacted' : cursor.count;

@@ -7,6 +7,7 @@ import { responseBytesMax } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
 import { startSpanFor } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
+import { Glob } from '../base/keys/glob.js';
 import type { ServerCounters } from '../base/metrics/counters.js';
 import type { Histogram } from '../base/metrics/histogram.js';
 import type { Slices, TaskQueue } from '../base/tasks/task-queue.js';
@@ -111,15 +112,17 @@ export class RangeMethod extends LargeResponseMethod implements Method {
   /** Sends the response, or returns the error to reject the call with. */
   #respond(call: Call, request: RangeRequest): ErrorName | undefined {
     if (isSingleKeyGet(request) && this.#get(call, request)) return undefined;
+    const glob = request.glob && Glob.parse(request.glob);
+    if (typeof glob === 'string') return glob;
     const cursor = this.#cursor;
     cursor.isShortOfMemory = this.#deps.transit?.isTight === true;
-    const error = cursor.open(request);
+    const error = cursor.open(request, glob);
     if (error !== undefined) return error;
     const revision = this.#store.revision;
     if (!cursor.plan(workSizes.inlineRangeKeys) || !isSentAtOnce(call, cursor.bodyBytes)) {
       // The range is too large for one turn, so the call takes the cursor over, and the next request gets a new one.
       this.#cursor = new RangeCursor(this.#store);
-      const heldBytes = streamedBytes + cursor.windowBytes + 3 * (request.end - request.start);
+      const heldBytes = streamedBytes + cursor.windowBytes + 3 * (request.end - request.start) + (glob?.sizeBytes ?? 0);
       if (!call.memory.hold(heldBytes)) {
         cursor.close();
         return 'transitFull';
@@ -182,7 +185,8 @@ function isSingleKeyGet(request: RangeRequest): boolean {
     request.minModRevision === 0 &&
     request.maxModRevision === 0 &&
     request.minCreateRevision === 0 &&
-    request.maxCreateRevision === 0
+    request.maxCreateRevision === 0 &&
+    request.glob === undefined
   );
 }
 

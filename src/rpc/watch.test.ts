@@ -199,6 +199,44 @@ test('history follows the created response, which has the current revision; a co
   deepEqual(client.cancel(1n).map(brief), ['1@4 canceled']);
 });
 
+test('a watcher with a pattern is told of skipped changes after a pause or a compaction, while it may read them', () => {
+  const server = new Server();
+  const client = server.open({ token: 'ada' });
+  const [created] = client.create({ ...all, glob: utf8('k*') });
+  equal(created?.filtered, true);
+  const afterTurn = (nowMs: number) => {
+    server.hub.endTurn();
+    server.taskQueue.stepOwnTask(nowMs);
+    return client.take().map((response) => `${brief(response)}${response.filtered ? ' skipped' : ''}`);
+  };
+  server.put('other', 'x');
+  deepEqual(afterTurn(0), ['0@2 skipped']);
+  server.put('other', 'x');
+  deepEqual(afterTurn(99), []);
+  deepEqual(afterTurn(100), ['0@3 skipped']);
+  server.put('other', 'x');
+  server.history.compact(4);
+  deepEqual(afterTurn(101), ['0@4 skipped']);
+  server.put('other', 'x');
+  server.put('k', 'x');
+  deepEqual(afterTurn(300), ['0@6 put k=x/6']);
+  server.put('other', 'x');
+  client.call.writable = false;
+  deepEqual(afterTurn(400), []);
+  client.call.drain();
+  deepEqual(afterTurn(500), ['0@7 skipped']);
+  server.guard.revision++;
+  server.guard.rejections.set('read', 'permissionDenied');
+  server.put('other', 'x');
+  deepEqual(afterTurn(600), ['0@0 canceled rpc error: code = PermissionDenied desc = etcdserver: permission denied']);
+});
+
+test('a bad pattern, or one without a key, is rejected', () => {
+  const client = new Server().open();
+  ok(client.create({ key, glob: utf8('k\\') })[0]?.cancelReason.includes('backslash'));
+  equal(client.create({ glob: utf8('k*') })[0]?.cancelReason, 'etcdserver: key is not provided');
+});
+
 test('progress on request and at intervals', () => {
   const server = new Server();
   const client = server.open();

@@ -22,13 +22,14 @@ import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../m
 import { type ErrorName, errors, statusText } from '../wire/errors.js';
 import { type Call, grpcCode, type Method } from '../wire/grpc/service.js';
 import { needsLastProgress, recordProgress } from '../wire/last-progress.js';
-import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-request.js';
+import { globOf, type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-request.js';
 import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
 import type { TransitBudget } from '../wire/transit/budget.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { type Responder, reject } from './responder.js';
+import { SkipNotifier } from './skip-notifier.js';
 import { type OutboxDeps, WatchOutbox } from './watch-outbox.js';
 import { invalidWatchId, WatchResponder } from './watch-responder.js';
 
@@ -103,7 +104,20 @@ class ClientWatch implements WatchSink, OpenStream {
 
   events(watcher: Watcher, batch: EventBatch): void {
     const error = this.guard.allowsAll ? undefined : this.#checkPermission(watcher);
-    if (error === undefined) return this.responder.events(this.outbox, watcher, batch);
+    if (error === undefined) this.responder.events(this.outbox, watcher, batch);
+    else this.#deny(watcher, error);
+  }
+
+  /** Reports progress past changes that did not match. That reveals that they happened, so it needs permission too. */
+  skipped(watcher: Watcher): void {
+    const error = this.guard.allowsAll ? undefined : this.#checkPermission(watcher);
+    if (error !== undefined) return this.#deny(watcher, error);
+    const { revision } = this.hub.history;
+    recordProgress(watcher, revision);
+    this.responder.control(this.outbox, revision, watcher.id, { filtered: true });
+  }
+
+  #deny(watcher: Watcher, error: ErrorName): void {
     // Fail the stream if a new login would help. Clients resume a failed stream, but never a canceled watcher.
     if (needsLogin(error)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
     else this.responder.control(this.outbox, 0, watcher.id, { canceled: true, cancelReason: reasonOf(error) });
@@ -163,6 +177,11 @@ export class WatchMethod implements Method {
     this.#watcherBytesMax = options.watcherBytesMax ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
     this.#responder = new WatchResponder(this.#member, options.maxRequestBytes + overheadBytes, deps.counters);
+    const notifier = new SkipNotifier(deps.hub, deps.taskQueue, (watcher) => {
+      const { sink } = watcher.stream;
+      if (sink instanceof ClientWatch && !sink.call.ended) sink.skipped(watcher);
+    });
+    deps.hub.onSkipped = () => notifier.wake();
   }
 
   get streams(): WatchStream[] {
@@ -341,10 +360,13 @@ export class WatchMethod implements Method {
       if (!client.call.ended) this.#rejectCreate(client, reason);
       return;
     }
+    const glob = globOf(request);
+    if (typeof glob === 'string') return this.#rejectCreate(client, errors[glob].text);
     const result = this.#hub.watch(client.stream, {
       id: request.watchId,
       key,
       end: rangeEnd.length === 0 ? endOfKey(key) : isOpenEnd(rangeEnd) ? undefined : rangeEnd,
+      glob,
       startRevision,
       variant:
         (request.noPut ? variantBit.noPut : 0) |
@@ -357,7 +379,10 @@ export class WatchMethod implements Method {
       const { id } = result.watcher;
       const { span } = client.call;
       if (span !== undefined) client.spans.set(id, span.child('watch', watchAttributes(key, request)));
-      this.#responder.control(client.outbox, this.#member.revision, id, { created: true });
+      this.#responder.control(client.outbox, this.#member.revision, id, {
+        created: true,
+        filtered: glob !== undefined,
+      });
     } else {
       this.#rejectCreate(client, errors[result.error].text);
     }

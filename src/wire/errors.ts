@@ -36,6 +36,13 @@ export const errors = {
   rangeStreamSorted: { code: unimplemented, text: 'RangeStream does not support custom sort orders' },
   rangeStreamFiltered: { code: unimplemented, text: 'RangeStream does not support revision filters' },
   rangeStreamOverProxy: { code: unimplemented, text: 'RangeStream is not supported by the gRPC proxy' },
+  /** These three are not in etcd. */
+  globBadEscape: { code: invalidArgument, text: 'quorate: in a pattern, a backslash must precede * or a backslash' },
+  globTooLong: { code: invalidArgument, text: 'quorate: a pattern may have 255 bytes between its first and last *' },
+  globNotAllowed: {
+    code: invalidArgument,
+    text: 'quorate: only reads and watches take a pattern, outside transactions',
+  },
 
   // Leases.
   leaseNotFound: { code: notFound, text: 'etcdserver: requested lease not found' },

@@ -60,8 +60,11 @@ function* enumLines(type) {
 function* messageLines(type) {
   const name = nameOf(type);
   yield `export interface ${name} {`;
-  for (const field of type.fields)
-    yield `  readonly ${field.localName}${isOptional(field) ? '?' : ''}: ${typeOf(field)}${isOptional(field) ? ' | undefined' : ''};`;
+  for (const field of type.fields) {
+    // Only a response to a pattern has `filtered`, so code that builds other responses need not name it.
+    const mayLack = isOptional(field) || field.name === 'filtered';
+    yield `  readonly ${field.localName}${mayLack ? '?' : ''}: ${typeOf(field)}${mayLack ? ' | undefined' : ''};`;
+  }
   yield '}';
   yield `export const ${name}: Table<${name}> = {`;
   const isInOrder = type.fields.length > 0 && type.fields.every((field, at) => field.number === at + 1);

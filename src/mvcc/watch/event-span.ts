@@ -4,6 +4,7 @@ import type { Work } from '../../base/tasks/work.js';
 import type { History } from '../changes.js';
 import type { DetachStatus, PinnedReader } from '../pins.js';
 import { EventBatch, keyOfValue } from './event-batch.js';
+import { valuesPerMatch } from './history-scan.js';
 import { defaultHubLimits } from './hub-limits.js';
 import { prevKvWaitMsMax } from './lagging-stream.js';
 import { endOfGroup } from './ranges.js';
@@ -73,7 +74,8 @@ export class EventSpan implements PinnedReader {
     const retained = from < keptRevision ? pins.viewAt(from) : undefined;
     if (from < keptRevision && retained === undefined) return false;
     const until = Math.min(this.#revisions[1] + 1, retained?.until ?? Number.POSITIVE_INFINITY);
-    const [begin, end] = [this.#group.key, endOfGroup(this.#group)];
+    const { key: begin, glob } = this.#group;
+    const end = endOfGroup(this.#group);
     let [valuesLeft, bytesLeft] = [defaultHubLimits.valuesMax, defaultHubLimits.bytesMax];
     Object.assign(position, { main: until, sub: 0 });
     (retained?.view ?? values).scan(from, fromSub, until, (main, sub, tombstone, value, skippedBytes) => {
@@ -83,8 +85,9 @@ export class EventSpan implements PinnedReader {
       }
       bytesLeft -= value.length + skippedBytes;
       const key = keyOfValue(value);
-      if (compareBytes(key, begin) >= 0 && (end === undefined || compareBytes(key, end) < 0))
-        indexes.push(batch.add(main, tombstone, key, value));
+      if (compareBytes(key, begin) < 0 || (end !== undefined && compareBytes(key, end) >= 0)) return true;
+      if (glob !== undefined) valuesLeft -= valuesPerMatch(glob, key);
+      if (glob?.matches(key) !== false) indexes.push(batch.add(main, tombstone, key, value));
       return true;
     });
     return true;

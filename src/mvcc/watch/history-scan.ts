@@ -6,6 +6,7 @@
  * newest revision or a response is full, so a watcher gets the few events that it has missed in one response.
  */
 import type { Bytes } from '../../base/bytes.js';
+import type { Glob } from '../../base/keys/glob.js';
 import type { History } from '../changes.js';
 import type { ValueVisitor } from '../value-store.js';
 import { columnBytes, keyOfValue } from './event-batch.js';
@@ -30,6 +31,12 @@ export interface ScanOptions {
 
 /** Looking up one value in the index and the store costs as much as reading this many in sequence. */
 const valuesPerLookUp = 5;
+/** Reading one value in sequence costs this much, in the unit of `tasks/work.ts`. */
+const costPerValue = 4;
+
+/** How many values take as long to read as this key takes to match. */
+export const valuesPerMatch = (glob: Glob, key: Bytes): number => glob.costOf(key) / costPerValue;
+
 /** Larger responses are shared instead of copied per watcher, because a round may have thousands of watchers. */
 const copiedBytesMax = 32 << 10;
 
@@ -52,6 +59,8 @@ export class HistoryScan {
   #revisionCount = 0;
   /** The size of the responses, one for each group. */
   #eventBytes = 0;
+  /** The groups whose patterns the last event has not been matched with yet, because the slice was over. */
+  readonly #unmatched: WatcherGroup[] = [];
   // What the current slice has read.
   #valuesRead = 0;
   #bytesRead = 0;
@@ -79,21 +88,23 @@ export class HistoryScan {
     this.cursor = retained?.until ?? revision + 1;
     this.#sub = 0;
     this.events.resume();
+    this.#matchLastEvent();
     (retained?.view ?? values).scan(main, sub, this.cursor, this.#visit);
     this.events.suspend();
-    this.isReadyToSend = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
+    this.isReadyToSend = !this.isMidRevision && (this.cursor > revision || this.#isFull || this.events.count === 0);
     if (this.isReadyToSend) this.events.dropUnwanted();
   }
 
   /** True in the middle of a revision. */
   get isMidRevision(): boolean {
-    return this.#sub > 0;
+    return this.#sub > 0 || this.#unmatched.length > 0;
   }
 
   /** Clears the events after they were sent, to start a new response. */
   clearEvents(): void {
     this.events.clear();
     this.isReadyToSend = false;
+    this.#unmatched.length = 0;
     this.#revisionCount = this.#eventBytes = 0;
   }
 
@@ -128,8 +139,12 @@ export class HistoryScan {
     for (let i = 0; i < hits; i++) {
       const group = this.#ranges.hits[i] as WatcherGroup;
       if (group.catching.first === undefined) continue;
+      const { glob } = group;
+      const isPostponed = glob !== undefined && this.#isOverBudget;
+      if (glob !== undefined && !isPostponed && !this.#matches(glob, key)) continue;
       if (index < 0) index = this.events.batch.add(main, tombstone, key, value);
-      this.#addToGroup(group, index);
+      if (isPostponed) this.#unmatched.push(group);
+      else this.#addToGroup(group, index);
       groups++;
     }
     if (index < 0) return;
@@ -138,6 +153,21 @@ export class HistoryScan {
     if (wantsPrevKvs) this.#valuesRead += valuesPerLookUp;
     this.#bytesRead += previousBytes;
     this.#eventBytes += groups * (columnBytes + value.length + previousBytes);
+  }
+
+  #matches(glob: Glob, key: Bytes): boolean {
+    this.#valuesRead += valuesPerMatch(glob, key);
+    return glob.matches(key);
+  }
+
+  /** Continues with the patterns that are left. One long key and many patterns may take several slices. */
+  #matchLastEvent(): void {
+    const { batch } = this.events;
+    while (this.#unmatched.length > 0 && !this.#isOverBudget) {
+      const group = this.#unmatched.pop() as WatcherGroup;
+      const key = keyOfValue(batch.keyValueOf(batch.count - 1));
+      if (this.#matches(group.glob as Glob, key)) this.#addToGroup(group, batch.count - 1);
+    }
   }
 
   #addToGroup(group: WatcherGroup, index: number): void {

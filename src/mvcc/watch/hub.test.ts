@@ -1,19 +1,22 @@
-// Proves: each watcher is sent exactly the events of its range, start revision and filters, in order, once, and with no
+// Proves: each watcher is sent exactly the events of its range, pattern, start revision and filters, in order, once, and with no
 // revision split. This holds for any schedule of transactions (in one turn or many), full streams, catch-up slices,
 // compactions and snapshots.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Bytes, compareBytes, equalBytes, noBytes, utf8 } from '../../base/bytes.js';
+import { type Bytes, compareBytes, equalBytes, noBytes, text, utf8 } from '../../base/bytes.js';
+import { plainlyMatches } from '../../base/fixtures/plain-glob.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
+import { Glob } from '../../base/keys/glob.js';
 import { endOfKey } from '../../base/keys/range-ends.js';
 import type { Random } from '../../base/random.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import { PlainHistory } from '../../server/fixtures/plain-history.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { RecordingSink, type Sent } from './fixtures/recording-sink.js';
 import { WatchHub } from './hub.js';
 import { variantBit, type Watcher } from './watcher.js';
 
-type WatchRequest = { key: Bytes; end: Bytes | undefined; from: number; variant: number };
+type WatchRequest = { key: Bytes; end: Bytes | undefined; from: number; variant: number; pattern?: string | undefined };
 
 function expectedEvents(
   history: PlainHistory,
@@ -22,6 +25,7 @@ function expectedEvents(
   return history.changes.filter((change) => {
     if (change.main < requested.from || compareBytes(change.key, requested.key) < 0) return false;
     if (requested.end !== undefined && compareBytes(change.key, requested.end) >= 0) return false;
+    if (requested.pattern !== undefined && !plainlyMatches(requested.pattern, text(change.key))) return false;
     return (requested.variant & (change.tombstone ? variantBit.noDelete : variantBit.noPut)) === 0;
   });
 }
@@ -53,7 +57,10 @@ class World {
   /** Watchers that a compaction may cancel: they began too early, or have lost a view. */
   readonly mayEnd = new Set<Watcher>();
 
-  constructor(readonly random: Random) {
+  constructor(
+    readonly random: Random,
+    readonly hasPatterns: boolean,
+  ) {
     this.history.listener = this.hub;
   }
 
@@ -64,9 +71,11 @@ class World {
       case 1: {
         const { key, end } = someRange(random);
         const startRevision = random.oneIn(2) ? 0 : random.below(history.revision + 4);
+        const pattern = this.hasPatterns ? random.pick([undefined, '*', '*/*', 'a**', '**1']) : undefined;
         const spec = {
           key,
           end,
+          glob: pattern === undefined ? undefined : (Glob.parse(utf8(pattern)) as Glob),
           startRevision,
           variant: random.below(8),
           id: 0,
@@ -76,7 +85,7 @@ class World {
         const watched = hub.watch(random.pick(this.streams), spec);
         ok(watched.ok);
         const from = startRevision === 0 ? history.revision + 1 : startRevision;
-        this.requested.set(watched.watcher, { key, end, from, variant: spec.variant });
+        this.requested.set(watched.watcher, { key, end, from, variant: spec.variant, pattern });
         if (from < history.compactedRevision) this.mayEnd.add(watched.watcher);
         return;
       }
@@ -107,6 +116,7 @@ class World {
         for (const watcher of this.requested.keys()) this.mayEnd.add(watcher);
         return;
       case 5:
+        hub.endTurn();
         hub.catchUp();
         return;
       case 6:
@@ -175,9 +185,16 @@ class World {
   }
 }
 
-test('watchers are sent the whole history, filtered', () => {
+test('watchers are sent the whole history, filtered', () => runWorlds(false));
+
+test('so are watchers with patterns, also when a turn cannot match all of them', (t) => {
+  t.mock.property(workSizes, 'readCost', 12);
+  runWorlds(true);
+});
+
+function runWorlds(hasPatterns: boolean): void {
   forSeeds(400, (random) => {
-    const world = new World(random);
+    const world = new World(random, hasPatterns);
     for (let step = 0; step < 150; step++) world.step();
     world.settle();
     for (const [watcher, requested] of world.requested) world.verify(watcher, requested);
@@ -192,7 +209,7 @@ test('watchers are sent the whole history, filtered', () => {
     equal(world.hub.watchers, 0);
     world.history.write([[utf8('a'), noBytes]]);
   });
-});
+}
 
 test('the server chooses the next free id, and refuses an id that is in use', () => {
   const hub = new WatchHub(new PlainHistory());

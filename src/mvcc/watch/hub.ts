@@ -16,13 +16,15 @@
  *
  * The header of a response has the revision up to which its watcher has been sent everything.
  *
- * No call here takes long. Sending is limited by time and by bytes, and synced watchers beyond those limits fall
- * behind. `catch-up-rounds.ts` reads history for them in slices.
+ * No call here takes long. Sending is limited by time and by bytes, and matching patterns by cost. Synced watchers beyond
+ * those limits fall behind. `catch-up-rounds.ts` reads history for them in slices.
  */
 
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import type { Glob } from '../../base/keys/glob.js';
 import { ThreadTime } from '../../base/tasks/thread-time.js';
+import { workSizes } from '../../base/tasks/work-sizes.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
 import { CatchUpRounds } from './catch-up-rounds.js';
@@ -38,7 +40,8 @@ import { Watcher, type WatcherGroup, type WatchSink, WatchStream } from './watch
 const copiedLiveBytesMax = 1 << 20;
 /** Estimated heap size per object. The size of a stream includes its RPC. */
 const heapBytes = { stream: 2048, watcher: 256, group: 512 } as const;
-const groupBytesOf = ({ key, end }: WatcherGroup): number => heapBytes.group + 2 * (key.length + (end?.length ?? 0));
+const groupBytesOf = ({ key, end, glob }: WatcherGroup): number =>
+  heapBytes.group + 2 * (key.length + (end?.length ?? 0)) + (glob?.sizeBytes ?? 0);
 
 export type WatchSpec = {
   /** 0 lets the stream choose an id. */
@@ -46,6 +49,7 @@ export type WatchSpec = {
   readonly key: Bytes;
   /** Exclusive. Undefined means "every key from `key` on". For a single key, use `endOfKey(key)`. */
   readonly end: Bytes | undefined;
+  readonly glob?: Glob | undefined;
   /** 0 means "from now on". */
   readonly startRevision: number;
   /** Bits of `variantBit`. */
@@ -60,6 +64,10 @@ export type WatchResult =
 export class WatchHub implements ChangeListener {
   /** Called when a drained stream leaves catch-up work to do. Streams drain after the turn has ended. */
   onBehind = (): void => {};
+  /** The groups with a pattern whose synced watchers may have passed changes without being sent anything. */
+  readonly skippedGroups = new Set<WatcherGroup>();
+  /** Called after each turn until the listener has cleared `skippedGroups`. */
+  onSkipped = (): void => this.skippedGroups.clear();
   streams = 0;
   watchers = 0;
   readonly rounds: CatchUpRounds;
@@ -77,6 +85,8 @@ export class WatchHub implements ChangeListener {
   /** The newest revision that was sent to synced watchers. */
   #sentRevision: number;
   #groupBytes = 0;
+  /** What matching patterns has cost in this turn. */
+  #matchCost = 0;
 
   constructor(history: History, overrides: Partial<HubLimits> = {}, thread = new ThreadTime()) {
     const limits = { ...defaultHubLimits, ...overrides };
@@ -91,7 +101,10 @@ export class WatchHub implements ChangeListener {
       limits,
       ranges: this.#ranges,
       sender: this.#sender,
-      synced: (watcher) => this.#markSynced(watcher),
+      synced: (watcher) => {
+        this.#markSynced(watcher);
+        if (watcher.group.glob !== undefined) this.skippedGroups.add(watcher.group);
+      },
       compacted: (watcher, revision, reason) => this.#cancelCompacted(watcher, revision, reason),
     });
     this.#sentRevision = history.revision;
@@ -142,7 +155,7 @@ export class WatchHub implements ChangeListener {
       return { ok: false, error: 'watchIdDuplicate' };
     }
     const { startRevision, variant, progressNotify, fragment } = spec;
-    const group = this.#ranges.getOrCreateGroup(spec.key, spec.end);
+    const group = this.#ranges.getOrCreateGroup(spec.key, spec.end, spec.glob);
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
     watcher.floorRev = this.history.compactedRevision;
     stream.watchers.set(id, watcher);
@@ -216,6 +229,7 @@ export class WatchHub implements ChangeListener {
     let index = -1;
     for (let i = 0; i < hits; i++) {
       const group = this.#ranges.hits[i] as WatcherGroup;
+      if (group.glob !== undefined && this.#skips(group, group.glob, key, main)) continue;
       if (group.lastRevision !== main) group.revisions++;
       group.lastRevision = main;
       if (group.synced.first === undefined) continue;
@@ -226,6 +240,19 @@ export class WatchHub implements ChangeListener {
       if (index < 0) index = this.#liveEvents.batch.add(main, tombstone, key, value);
       this.#liveEvents.addToGroup(group, index);
     }
+  }
+
+  /** Whether the key is known not to match. Once the turn's budget is spent, the group's watchers catch up instead. */
+  #skips(group: WatcherGroup, glob: Glob, key: Bytes, main: number): boolean {
+    if (this.#matchCost > workSizes.readCost) {
+      const { synced } = group;
+      while (synced.first !== undefined) this.rounds.postpone(synced.first, synced, main);
+      return false;
+    }
+    this.#matchCost += glob.costOf(key);
+    if (glob.matches(key)) return false;
+    this.skippedGroups.add(group);
+    return true;
   }
 
   /**
@@ -279,7 +306,8 @@ export class WatchHub implements ChangeListener {
   }
 
   endTurn(): void {
-    this.#sender.liveSendMs = 0;
+    this.#sender.liveSendMs = this.#matchCost = 0;
+    if (this.skippedGroups.size > 0) this.onSkipped();
   }
 
   /** Reads one slice of history for the watchers that are behind. Returns true while there is more to do. */
@@ -320,5 +348,6 @@ export class WatchHub implements ChangeListener {
     if (group.watchers > 0) return;
     this.#groupBytes -= groupBytesOf(group);
     this.#ranges.remove(group);
+    if (group.glob !== undefined) this.skippedGroups.delete(group);
   }
 }

@@ -6,10 +6,12 @@
  * random, and has the same shape on each run.
  */
 
-import { type Bytes, compareBytes } from '../../base/bytes.js';
+import { type Bytes, compareBytes, noBytes } from '../../base/bytes.js';
 import { mixHash } from '../../base/hashes/hash.js';
 import { compareEnds } from '../../base/keys/range-ends.js';
 import type { WatcherGroup } from './watcher.js';
+
+type Selector = Pick<WatcherGroup, 'key' | 'end' | 'glob'>;
 
 class Node {
   left: Node | undefined = undefined;
@@ -44,11 +46,11 @@ export class IntervalTree {
     this.#size--;
   }
 
-  /** The group of exactly this range, if there is one. */
-  find(key: Bytes, end: Bytes | undefined): WatcherGroup | undefined {
+  /** The group of exactly this range and pattern, if there is one. */
+  find(selector: Selector): WatcherGroup | undefined {
     let node = this.#root;
     while (node !== undefined) {
-      const order = compareRanges(key, end, node.group.key, node.group.end);
+      const order = compareSelectors(selector, node.group);
       if (order === 0) return node.group;
       node = order < 0 ? node.left : node.right;
     }
@@ -85,8 +87,9 @@ function isBefore(key: Bytes, end: Bytes | undefined): boolean {
   return end === undefined || compareBytes(key, end) < 0;
 }
 
-function compareRanges(keyA: Bytes, endA: Bytes | undefined, keyB: Bytes, endB: Bytes | undefined): number {
-  return compareBytes(keyA, keyB) || compareEnds(endA, endB);
+function compareSelectors(a: Selector, b: Selector): number {
+  const order = compareBytes(a.key, b.key) || compareEnds(a.end, b.end);
+  return order || compareBytes(a.glob?.source ?? noBytes, b.glob?.source ?? noBytes);
 }
 
 function updateMaxEnd(node: Node): Node {
@@ -100,7 +103,7 @@ function updateMaxEnd(node: Node): Node {
 function insert(node: Node | undefined, added: Node): Node {
   if (node === undefined) return added;
   const { group } = added;
-  if (compareRanges(group.key, group.end, node.group.key, node.group.end) < 0) {
+  if (compareSelectors(group, node.group) < 0) {
     const left = insert(node.left, added);
     node.left = left;
     if (left.priority <= node.priority) return updateMaxEnd(node);
@@ -119,7 +122,7 @@ function insert(node: Node | undefined, added: Node): Node {
 function remove(node: Node | undefined, group: WatcherGroup): Node | undefined {
   if (node === undefined) return undefined;
   if (node.group === group) return merge(node.left, node.right);
-  if (compareRanges(group.key, group.end, node.group.key, node.group.end) < 0) node.left = remove(node.left, group);
+  if (compareSelectors(group, node.group) < 0) node.left = remove(node.left, group);
   else node.right = remove(node.right, group);
   return updateMaxEnd(node);
 }

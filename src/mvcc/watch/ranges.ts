@@ -3,12 +3,14 @@
  *
  * Most watchers watch a single key or a prefix, so these are in hash tables. One pass over the key yields the hash of
  * each of its prefixes, and a lookup is made only for lengths that are watched. The cost is that of hashing the key,
- * whether one range is watched or a hundred thousand. All other ranges are in a tree.
+ * whether one range is watched or a hundred thousand. All other ranges are in a tree, and so are those with a pattern.
+ * The caller matches the patterns, because it must limit that work.
  */
 
 import type { Bytes } from '../../base/bytes.js';
 import { SlotTable } from '../../base/collections/slot-table.js';
 import { hashByte, hashBytes, hashStart, mixHash } from '../../base/hashes/hash.js';
+import type { Glob } from '../../base/keys/glob.js';
 import { endOfKey, endOfPrefix } from '../../base/keys/range-ends.js';
 import { IntervalTree } from './interval-tree.js';
 import { type RangeKind, WatcherGroup } from './watcher.js';
@@ -74,12 +76,12 @@ export class Ranges {
   }
 
   /** The group of this range. Creates it if the range is not watched yet, with copies of the bytes. */
-  getOrCreateGroup(key: Bytes, end: Bytes | undefined): WatcherGroup {
-    const kind = kindOf(key, end);
+  getOrCreateGroup(key: Bytes, end: Bytes | undefined, glob?: Glob): WatcherGroup {
+    const kind = glob === undefined ? kindOf(key, end) : 'other';
     if (kind === 'other') {
-      const known = this.#others.find(key, end);
+      const known = this.#others.find({ key, end, glob });
       if (known !== undefined) return known;
-      const group = new WatcherGroup(kind, key.slice(), end?.slice(), -1);
+      const group = new WatcherGroup(kind, key.slice(), end?.slice(), -1, glob);
       this.#others.insert(group);
       return group;
     }

@@ -1,6 +1,6 @@
 /**
  * Watchers and what they watch. A `Watcher` is one watch of one stream. A `WatcherGroup` is a watched range of keys, shared by
- * all watchers of exactly that range.
+ * all watchers of exactly that range and pattern.
  *
  * A watcher is always in one place only. Moving it takes constant time, however many watchers there are.
  *
@@ -14,6 +14,7 @@
 
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import type { Glob } from '../../base/keys/glob.js';
 import type { Usage } from '../../base/metrics/usage.js';
 import type { ResumePoint } from '../../wire/last-progress.js';
 import type { Int64 } from '../../wire/proto/int64.js';
@@ -84,7 +85,7 @@ export class WatcherList {
   }
 }
 
-/** A range that contains only one key, or all keys with a prefix, or any other range. */
+/** A range that contains only one key, or all keys with a prefix, or any other range, or one with a pattern. */
 export type RangeKind = 'key' | 'prefix' | 'other';
 
 export class WatcherGroup {
@@ -105,6 +106,8 @@ export class WatcherGroup {
     readonly end: Bytes | undefined,
     /** The slot of this group in `Ranges`. */
     readonly slot: number,
+    /** The group gets only the keys of its range that match. */
+    readonly glob: Glob | undefined = undefined,
   ) {}
 }
 

@@ -82,7 +82,8 @@ const isWatchPermissionProbe = (bytes: Bytes): boolean =>
   range.decode(bytes, 0, bytes.length) === decodeFailure.none &&
   range.countOnly &&
   range.limit === 1 &&
-  range.revision === 0;
+  range.revision === 0 &&
+  range.glob === undefined;
 
 function classifyTxn(bytes: Bytes, limits: RequestLimits): RequestClass {
   const txn = new TxnRequest();

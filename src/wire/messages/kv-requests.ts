@@ -11,6 +11,7 @@ import type { LeaseId } from '../../base/ids.js';
 import type { DecodeFailure } from '../proto/failure.js';
 import { signedOf } from '../proto/int64.js';
 import { Reader } from '../proto/reader.js';
+import { globTag, readGlob } from './glob-fields.js';
 
 const reader = new Reader();
 
@@ -39,6 +40,8 @@ export class RangeRequest {
   maxModRevision = 0;
   minCreateRevision = 0;
   maxCreateRevision = 0;
+  /** Never empty. An etcd member may have logged a request with a pattern, and applying it must ignore that. */
+  glob: Bytes | undefined = undefined;
 
   get key(): Bytes {
     return this.bytes.subarray(this.keyStart, this.keyEnd);
@@ -55,6 +58,7 @@ export class RangeRequest {
     this.limit = this.revision = this.sortOrder = this.sortTarget = 0;
     this.serializable = this.keysOnly = this.countOnly = false;
     this.minModRevision = this.maxModRevision = this.minCreateRevision = this.maxCreateRevision = 0;
+    this.glob = undefined;
     reader.open(bytes, start, end);
     this.merge(reader);
     return reader.failure;
@@ -106,7 +110,8 @@ export class RangeRequest {
           this.maxCreateRevision = from.int64();
           break;
         default:
-          from.skip(tag);
+          if (tag === globTag) this.glob = readGlob(from);
+          else from.skip(tag);
       }
     }
   }

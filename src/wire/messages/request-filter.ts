@@ -5,11 +5,13 @@
  * 3.6.18 and 3.7.5, a `range_end` that is present but empty means "all later keys", and before 3.7, a logged field of
  * the wrong wire type is a fatal error. It also rejects a request whose objects would not fit into memory.
  *
+ * A pattern is rejected in every request but a range. etcd would ignore it, and delete or compare the whole range.
+ *
  * Logged entries never pass through here, so they do the same in every release.
  */
 import type { DescMethod } from '@bufbuild/protobuf';
 import type { Bytes } from '../../base/bytes.js';
-import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
+import { Auth, Cluster, KV, Lease, Maintenance, RangeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Health } from '../../gen/grpc/health/v1/health_pb.js';
 import { History } from '../../gen/quoratepb/history_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
@@ -17,6 +19,7 @@ import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { type ApiError, errors } from '../errors.js';
 import { Inspection, type Shape, shapeOf, toCanonical } from '../proto/canonical.js';
 import { decodeFailure, streamDecodeError, unaryDecodeError } from '../proto/failure.js';
+import { globField } from './glob-fields.js';
 import { exactQuotaField } from './status-request.js';
 import { txnDepthMax } from './txn-request.js';
 
@@ -54,13 +57,16 @@ export class RequestFilter {
       return method.methodKind === 'unary' ? unaryDecodeError(failure) : streamDecodeError(failure);
     if (inspection.elements > this.#limits.elementsMax || inspection.depth > depthMax)
       return method === KV.method.txn ? errors.tooManyOps : errors.requestTooLarge;
+    if (inspection.hasRejectedField) return errors.globNotAllowed;
     return inspection.isCanonical ? undefined : toCanonical(this.#shape, bytes, start, end);
   }
 
   #compile(): Shape {
     const { markerField } = this.#limits;
     const extraFields = this.#method === Maintenance.method.status ? [exactQuotaField] : [];
-    return shapeOf(this.#method.input, markerField === undefined ? extraFields : [...extraFields, markerField]);
+    if (markerField !== undefined) extraFields.push(markerField);
+    const { input } = this.#method;
+    return shapeOf(input, extraFields, input === RangeRequestSchema ? 0 : globField);
   }
 }
 

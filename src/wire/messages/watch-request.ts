@@ -1,8 +1,10 @@
 /** The requests of a client on a watch stream: create a watcher, cancel one, or report progress. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
+import { Glob, type GlobError } from '../../base/keys/glob.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
 import type { Int64 } from '../proto/int64.js';
 import { Reader } from '../proto/reader.js';
+import { globTag, readGlob } from './glob-fields.js';
 
 export class WatchCreateRequest {
   readonly kind = 'create';
@@ -18,6 +20,7 @@ export class WatchCreateRequest {
   prevKv = false;
   watchId: Int64 = 0;
   fragment = false;
+  glob: Bytes | undefined = undefined;
 
   get key(): Bytes {
     return this.bytes.subarray(this.keyStart, this.keyEnd);
@@ -61,7 +64,8 @@ export class WatchCreateRequest {
           this.fragment = from.bool();
           break;
         default:
-          from.skip(tag);
+          if (tag === globTag) this.glob = readGlob(from);
+          else from.skip(tag);
       }
     }
   }
@@ -78,6 +82,11 @@ export class WatchCreateRequest {
     if (type === 0) this.noPut = true;
     else if (type === 1) this.noDelete = true;
   }
+}
+
+/** Parses a watch's pattern. It needs a key, because a watch without one would never get an event. */
+export function globOf({ glob, keyStart, keyEnd }: WatchCreateRequest): Glob | GlobError | 'emptyKey' | undefined {
+  return glob && (keyStart === keyEnd ? 'emptyKey' : Glob.parse(glob));
 }
 
 export class WatchCancelRequest {

@@ -1,6 +1,7 @@
 /** Responses on a watch stream: header, flags, then the events. The encoded events are shared by all watchers. */
 import type { Int64 } from '../proto/int64.js';
 import { int64Size, type Writer } from '../proto/writer.js';
+import { writeFiltered } from './glob-fields.js';
 import type { ResponseHeader } from './response-header.js';
 
 export type WatchFlags = {
@@ -8,6 +9,7 @@ export type WatchFlags = {
   readonly canceled?: boolean;
   readonly compactRevision?: number;
   readonly cancelReason?: string;
+  readonly filtered?: boolean;
 };
 
 /** Writes a response without events: created, canceled or progress. */
@@ -18,6 +20,7 @@ export function writeWatchControl(to: Writer, header: ResponseHeader, watchId: I
   to.boolField(0x20, flags.canceled ?? false);
   to.int64Field(0x28, flags.compactRevision ?? 0);
   to.stringField(0x32, flags.cancelReason ?? '');
+  if (flags.filtered === true) writeFiltered(to);
 }
 
 /**

@@ -17,7 +17,7 @@ import { Reader } from './reader.js';
 import { varintSize, Writer } from './writer.js';
 
 interface FieldRule {
-  readonly kind: 'varint' | 'bytes' | 'string' | 'message';
+  readonly kind: 'varint' | 'bytes' | 'string' | 'message' | 'rejected';
   readonly isList: boolean;
   /** Whether a zero or empty value is written too. */
   readonly isExplicit: boolean;
@@ -29,21 +29,24 @@ interface FieldRule {
 /** The fields of a message type by their tags, in the order of their numbers. */
 export type Shape = ReadonlyMap<number, FieldRule>;
 
-/** `extraFields` are the numbers of varint fields that the schema lacks, and that the outermost message may have. */
-export function shapeOf(schema: DescMessage, extraFields: readonly number[] = []): Shape {
-  const shape = new Map(compile(schema, new Map()));
+/**
+ * `extraFields` are the numbers of varint fields that the schema lacks, and that the outermost message may have. No
+ * message, at any depth, may have a value in the field with the number `rejectedField`.
+ */
+export function shapeOf(schema: DescMessage, extraFields: readonly number[] = [], rejectedField = 0): Shape {
+  const shape = new Map(compile(schema, new Map(), rejectedField));
   for (const number of extraFields)
     shape.set(number * 8, { kind: 'varint', isList: false, isExplicit: false, bit: 1 << shape.size, shape: undefined });
   return shape;
 }
 
-function compile(schema: DescMessage, compiled: Map<DescMessage, Shape>): Shape {
+function compile(schema: DescMessage, compiled: Map<DescMessage, Shape>, rejectedField: number): Shape {
   const known = compiled.get(schema);
   if (known !== undefined) return known;
   const shape = new Map<number, FieldRule>();
   compiled.set(schema, shape);
   for (const field of schema.fields.toSorted((a, b) => a.number - b.number)) {
-    const kind = kindOf(field);
+    const kind = field.number === rejectedField ? 'rejected' : kindOf(field);
     const isList = field.fieldKind === 'list';
     check(field.fieldKind !== 'map' && !(isList && kind === 'varint'), 'requests have no maps or packed lists');
     shape.set(field.number * 8 + (kind === 'varint' ? 0 : 2), {
@@ -51,7 +54,7 @@ function compile(schema: DescMessage, compiled: Map<DescMessage, Shape>): Shape 
       isList,
       isExplicit: isList || kind === 'message' || field.oneof !== undefined,
       bit: 1 << schema.fields.indexOf(field.oneof?.fields[0] ?? field),
-      shape: field.message && compile(field.message, compiled),
+      shape: field.message && compile(field.message, compiled, rejectedField),
     });
   }
   return shape;
@@ -69,6 +72,7 @@ const reader = new Reader();
 /** Checks messages. The fields describe the last one. */
 export class Inspection {
   isCanonical = true;
+  hasRejectedField = false;
   /** The elements of all lists, at any depth. */
   elements = 0;
   /** How deeply messages are nested, including the outermost one. */
@@ -80,6 +84,7 @@ export class Inspection {
 
   run(outermost: Shape, bytes: Bytes, start: number, end: number): DecodeFailure {
     this.isCanonical = true;
+    this.hasRejectedField = false;
     this.elements = 0;
     this.depth = 1;
     reader.open(bytes, start, end);
@@ -102,7 +107,7 @@ export class Inspection {
       else if ((seen & rule.bit) !== 0) this.isCanonical = false;
       seen |= rule.bit;
       if (rule.shape === undefined) {
-        if (!readsNonZero(rule) && !rule.isExplicit) this.isCanonical = false;
+        if (!this.#readsNonZero(rule) && !rule.isExplicit) this.isCanonical = false;
         continue;
       }
       this.#shapes[level] = shape;
@@ -114,14 +119,16 @@ export class Inspection {
       if (this.depth > messageDepthMax) reader.fail(decodeFailure.tooDeep);
     }
   }
-}
 
-/** Reads a scalar field, and returns false if its value is zero or empty. */
-function readsNonZero({ kind }: FieldRule): boolean {
-  if (kind === 'varint') return reader.bool();
-  const end = reader.bytesField();
-  if (kind === 'string' && !isUtf8(reader.bytes, reader.fieldStart, end)) reader.fail(decodeFailure.invalidUtf8);
-  return end > reader.fieldStart;
+  /** Reads a scalar field, and returns false if its value is zero or empty. */
+  #readsNonZero({ kind }: FieldRule): boolean {
+    if (kind === 'varint') return reader.bool();
+    const end = reader.bytesField();
+    if (kind === 'bytes' || end <= reader.fieldStart) return end > reader.fieldStart;
+    if (kind === 'rejected') this.hasRejectedField = true;
+    else if (!isUtf8(reader.bytes, reader.fieldStart, end)) reader.fail(decodeFailure.invalidUtf8);
+    return true;
+  }
 }
 
 /** Ranges of the input, as start, end, start, end and so on. */

@@ -135,6 +135,8 @@ function headers(random) {
 function message(random, type, depth) {
   const members = [];
   for (const field of type.fields) {
+    // etcd has no patterns.
+    if (field.name === 'glob') continue;
     if (random.oneIn(3) && !isFixed(type, field)) continue;
     if (depth > 3 && field.message !== undefined) continue;
     if (field.oneof !== undefined && !random.oneIn(field.oneof.fields.length)) continue;

@@ -68,6 +68,9 @@ function sameMessage(schema, hot, generated) {
     const { localName: name, oneof } = field;
     if (name === 'filters')
       same([hot.noPut, hot.noDelete], [generated.filters.includes(0), generated.filters.includes(1)]);
+    // Deletions and comparisons with a pattern are rejected before they are decoded.
+    else if (name === 'glob')
+      sameField(field, 'glob' in hot ? (hot.glob ?? new Uint8Array()) : generated.glob, generated.glob);
     else if (oneof === undefined) sameField(field, hot[hotNames[name] ?? name], generated[name]);
     else {
       const { case: kind, value } = generated[oneof.localName];

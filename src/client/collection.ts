@@ -7,11 +7,12 @@ import { Commit } from './commit/plan.js';
 import { Deadline } from './deadline.js';
 import { expiringPut, type PendingPut } from './kv/expiring-put.js';
 import { getMany, type NamedPairs } from './kv/get-many.js';
-import { bytesOf, isOneKey, type Key, type KeyRange, type Keys } from './kv/keys.js';
+import { bytesOf, isOneKey, type Key, type KeyPattern, type KeyRange, type Keys } from './kv/keys.js';
 import { checkLeaseOptions, keepsLease, type LeaseOptions } from './kv/lease-options.js';
 import { KeyRef, RangeRef } from './kv/operation.js';
 import { pagesOf } from './kv/pages.js';
 import { Pair } from './kv/pair.js';
+import { readRange } from './kv/read-range.js';
 import {
   type AttachOptions,
   attachRequest,
@@ -50,16 +51,16 @@ import { Watch, type WatchOptions } from './watch/watch.js';
 /** Options for `update`, `create` and `replace`. The key keeps its lease unless you pass `ttlSeconds`, `lease` or `ignoreLease: false`. */
 export type UpdateOptions = LeaseOptions & Pick<PutOptions, 'previous'>;
 
-type OptionalKeys<Options> = [] | [keys: Keys, options?: Options | undefined];
+type OptionalKeys<Options> = [] | [keys: Keys | KeyPattern, options?: Options | undefined];
 
 /** Selects all keys for a call without arguments. An argument that is undefined by mistake is still rejected. */
-const orAllKeys = <Options>(args: OptionalKeys<Options>): [Keys, (Options | undefined)?] =>
+const orAllKeys = <Options>(args: OptionalKeys<Options>): [Keys | KeyPattern, (Options | undefined)?] =>
   args.length === 0 ? [{ prefix: '' }] : args;
 
 /**
  * Reads, writes and watches keys whose values have one type. `Written` is the type that `put` accepts, and `Read` is
  * the type that `get` returns. Without arguments, `list`, `range`, `count`, `watch`, `follow` and `mirror` cover all
- * of its keys.
+ * of its keys. They also take a pattern, such as `{ glob: 'logs/**.json' }`.
  */
 export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
   protected readonly parts: ClientParts;
@@ -92,11 +93,11 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     const { pairs, revision } = await etcd.list({ prefix: 'jobs/' }, { sortBy: 'createRevision', limit: 10 });
    */
   list(): Promise<Listing<Read>>;
-  list(keys: Keys, options?: ListOptions & CallOptions): Promise<Listing<Read>>;
+  list(keys: Keys | KeyPattern, options?: ListOptions & CallOptions): Promise<Listing<Read>>;
   async list(...args: OptionalKeys<ListOptions & CallOptions>): Promise<Listing<Read>> {
     const [keys, options = {}] = orAllKeys(args);
-    const request = rangeRequest(this.space.span(keys), options);
-    const response = await this.parts.caller.call(kvService.range, request, options);
+    const request = rangeRequest(this.space.filteredSpan(keys), options);
+    const response = await readRange(this.parts.caller, request, options);
     return listing(this.space, response, response.header?.revision ?? 0);
   }
 
@@ -107,10 +108,10 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     for await (const { key, value } of etcd.range({ prefix: 'config/' })) ...
    */
   range(): AsyncGenerator<Pair<Read>, void, undefined>;
-  range(keys: Keys, options?: FilterOptions & CallOptions): AsyncGenerator<Pair<Read>, void, undefined>;
+  range(keys: Keys | KeyPattern, options?: FilterOptions & CallOptions): AsyncGenerator<Pair<Read>, void, undefined>;
   async *range(...args: OptionalKeys<FilterOptions & CallOptions>): AsyncGenerator<Pair<Read>, void, undefined> {
     const [keys, options = {}] = orAllKeys(args);
-    const request = rangeRequest(this.space.span(keys), options);
+    const request = rangeRequest(this.space.filteredSpan(keys), options);
     checkRangeOptions(options);
     for await (const { kvs } of pagesOf(this.parts.caller, request, options))
       for (const stored of kvs) yield this.space.pair(stored);
@@ -118,12 +119,12 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Returns the number of keys in a range. */
   count(): Promise<number>;
-  count(keys: Keys, options?: ReadOptions & CallOptions): Promise<number>;
+  count(keys: Keys | KeyPattern, options?: ReadOptions & CallOptions): Promise<number>;
   async count(...args: OptionalKeys<ReadOptions & CallOptions>): Promise<number> {
     const [keys, options = {}] = orAllKeys(args);
     checkCountOptions(options);
-    const request = { ...rangeRequest(this.space.span(keys), options), countOnly: true };
-    const { count } = await this.parts.caller.call(kvService.range, request, options);
+    const request = { ...rangeRequest(this.space.filteredSpan(keys), options), countOnly: true };
+    const { count } = await readRange(this.parts.caller, request, options);
     return count;
   }
 
@@ -277,7 +278,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    *     for await (const { type, key, pair } of etcd.watch({ prefix: 'config/' }, { signal })) ...
    */
   watch(): Watch<Read>;
-  watch(keys: Keys, options?: WatchOptions): Watch<Read>;
+  watch(keys: Keys | KeyPattern, options?: WatchOptions): Watch<Read>;
   watch(...args: OptionalKeys<WatchOptions>): Watch<Read> {
     const [keys, options = {}] = orAllKeys(args);
     return new Watch(this.parts.watches, this.space, keys, options);
@@ -293,7 +294,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    * `timeoutMs` applies only until the first `current` marker.
    */
   follow(): AsyncIterableIterator<Step<Read>, undefined>;
-  follow(keys: Keys, limits?: Limits): AsyncIterableIterator<Step<Read>, undefined>;
+  follow(keys: Keys | KeyPattern, limits?: Limits): AsyncIterableIterator<Step<Read>, undefined>;
   follow(...args: OptionalKeys<Limits>): AsyncIterableIterator<Step<Read>, undefined> {
     const [keys, limits = {}] = orAllKeys(args);
     checkFollowOptions(limits);
@@ -301,7 +302,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     return this.#follow(keys, limits, () => {});
   }
 
-  #follow(keys: Keys, { signal, timeoutMs }: Limits, onOpen: (watch: Watch<Read>) => void) {
+  #follow(keys: Keys | KeyPattern, { signal, timeoutMs }: Limits, onOpen: (watch: Watch<Read>) => void) {
     const { space, parts } = this;
     const watch = (options: WatchOptions) => {
       const watch = this.watch(keys, options);
@@ -322,7 +323,7 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    * Aborting `signal` closes the mirror. `timeoutMs` applies only to the wait for `ready`.
    */
   mirror(): Mirror<Read>;
-  mirror(keys: Keys, options?: MirrorOptions): Mirror<Read>;
+  mirror(keys: Keys | KeyPattern, options?: MirrorOptions): Mirror<Read>;
   mirror(...args: OptionalKeys<MirrorOptions>): Mirror<Read> {
     const [keys, options = {}] = orAllKeys(args);
     checkFollowOptions(options);

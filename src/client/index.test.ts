@@ -25,5 +25,5 @@ test('a bundle of the client is small', () => {
   const entryPoints = [fileURLToPath(new URL('./index.js', import.meta.url))];
   const { outputFiles } = buildSync({ entryPoints, bundle: true, minify: true, platform: 'node', write: false });
   const bytes = gzipSync(outputFiles[0]?.contents ?? '').length;
-  ok(bytes > 10_000 && bytes < 105_000, `${bytes} bytes`);
+  ok(bytes > 10_000 && bytes < 106_650, `${bytes} bytes`);
 });

@@ -32,7 +32,7 @@ export type { CallRequest, CallResponse, CallTrace, Interceptor } from './interc
 export { type Codec, InvalidValueError, jsonCodec, type StandardSchema } from './kv/codec.js';
 export type { Comparison } from './kv/comparison.js';
 export type { NamedPairs } from './kv/get-many.js';
-export type { Key, KeyRange, Keys } from './kv/keys.js';
+export type { Key, KeyPattern, KeyRange, Keys } from './kv/keys.js';
 export type { KeyRef, Operation, RangeRef } from './kv/operation.js';
 export { Pair } from './kv/pair.js';
 export type {

@@ -1,7 +1,9 @@
 /** Converts keys and ranges to etcd's form: a single key, or a half-open range of bytes. */
 
 import { type Bytes, compareBytes, concatBytes, noBytes, plainBytes, utf8 } from '../../base/bytes.js';
+import { Glob, prefixedGlob } from '../../base/keys/glob.js';
 import { rangeEndOfPrefix } from '../../base/keys/range-ends.js';
+import { errors } from '../../wire/errors.js';
 
 /** A key. Strings are encoded as UTF-8. */
 export type Key = string | Uint8Array;
@@ -20,6 +22,17 @@ export type KeyRange =
 /** A single key or a range. */
 export type Keys = Key | KeyRange;
 
+/**
+ * The keys that match a pattern, for reads and watches. `*` matches any bytes except `/`, and `**` any bytes. A backslash
+ * escapes a star or a backslash. The user needs permission for all keys that begin with the text before the first star.
+ */
+export interface KeyPattern {
+  readonly glob: Key;
+  readonly prefix?: never;
+  readonly from?: never;
+  readonly to?: never;
+}
+
 export function isOneKey(keys: Keys): keys is Key {
   return typeof keys === 'string' || ArrayBuffer.isView(keys);
 }
@@ -28,6 +41,11 @@ export function isOneKey(keys: Keys): keys is Key {
 export interface Span {
   readonly key: Bytes;
   readonly rangeEnd: Bytes;
+}
+
+/** A span for a read or a watch, which gets only the keys that match `glob`, if there is one. */
+export interface FilteredSpan extends Span {
+  readonly glob?: Bytes | undefined;
 }
 
 /** The smallest key. As a range end, it means that the range is unbounded. */
@@ -70,11 +88,28 @@ export function spanOf(keys: Keys, namespace: Bytes): Span {
   return compareBytes(rangeEnd, zero) <= 0 ? emptySpan : { key, rangeEnd };
 }
 
+/** Like `spanOf`, but takes a pattern too. Its fixed start gives the range. */
+export function filteredSpanOf(keys: Keys | KeyPattern, namespace: Bytes): FilteredSpan {
+  if (typeof keys !== 'object' || keys === null || !('glob' in keys)) return spanOf(keys, namespace);
+  if (Object.keys(keys).length > 1) throw new TypeError('{ glob } takes no other property');
+  const glob = prefixedGlob(namespace, bytesOf(keys.glob, 'a pattern'));
+  const { start, hasWildcard } = parseGlob(glob);
+  return hasWildcard ? { ...spanOf({ prefix: start }, noBytes), glob } : spanOf(start, noBytes);
+}
+
+/** Throws a `TypeError` if the pattern is invalid. */
+export function parseGlob(source: Bytes): Glob {
+  const glob = Glob.parse(source);
+  if (typeof glob === 'string') throw new TypeError(errors[glob].text);
+  return glob;
+}
+
 /** Rejects unknown properties, because a misspelled `to` would extend the range to the last key. */
 function checkRange(range: KeyRange): void {
   if (Array.isArray(range)) throw new TypeError('keys must be a string, bytes or a range, not an array');
   for (const name in range) {
     if (name === 'prefix' || name === 'from' || name === 'to') continue;
+    if (name === 'glob') throw new TypeError(errors.globNotAllowed.text);
     throw new TypeError(`a range has no property '${name}': it must be { prefix }, { from, to } or { from }`);
   }
 }

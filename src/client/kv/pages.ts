@@ -6,13 +6,17 @@ import { type KeyValue, kvService, type RangeRequest, type RangeResponse } from 
 import type { Caller, CallOptions } from '../caller.js';
 import { isTooLarge } from '../errors.js';
 import { paced } from '../paced-caller.js';
+import { parseGlob } from './keys.js';
 
 /** The target size of a page. The number of keys per page adapts to the size of the values. */
 const pageBytesTarget = 1 << 20;
 const firstLimit = 128;
 const limitMax = 16_384;
 
-/** Reads all pages at the revision of the first. Fails with `compacted` if that revision is compacted meanwhile. */
+/**
+ * Reads all pages at the revision of the first. Fails with `compacted` if that revision is compacted meanwhile. With a
+ * pattern, a page has only matching keys, whichever server sent it, but its `count` may include others.
+ */
 export async function* pagesOf(
   caller: Pick<Caller, 'call'>,
   request: Init<RangeRequest>,
@@ -20,6 +24,7 @@ export async function* pagesOf(
 ): AsyncGenerator<RangeResponse & { readonly revision: number }> {
   let { key, revision = 0 } = request;
   let limit = firstLimit;
+  const glob = request.glob?.length ? parseGlob(request.glob) : undefined;
   // Retry rate-limit errors after the first page. Otherwise restarting readers could starve each other forever.
   for (let reader = caller; ;) {
     let page: RangeResponse;
@@ -32,9 +37,10 @@ export async function* pagesOf(
       continue;
     }
     revision ||= page.header?.revision ?? 0;
-    yield { ...page, revision };
+    const kvs = glob && !page.filtered ? page.kvs.filter(({ key }) => glob.matches(key)) : page.kvs;
+    yield { ...page, kvs, revision };
     // Each page starts after the last key of the one before, so another order would skip and repeat keys.
-    if (page.more && request.sortOrder) throw new TypeError('range cannot sort: use list');
+    if ((page.more || glob) && request.sortOrder) throw new TypeError('range cannot sort: use list');
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
     reader = paced(caller);

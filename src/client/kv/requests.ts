@@ -21,7 +21,7 @@ import {
   rejectPrefixOption,
 } from '../mistyped-options.js';
 import type { Replaced } from './codec.js';
-import type { Span } from './keys.js';
+import type { FilteredSpan, Span } from './keys.js';
 import type { Pair } from './pair.js';
 import type { Space } from './space.js';
 
@@ -61,7 +61,7 @@ export interface ListOptions extends FilterOptions {
 /** The result of a range read. */
 export interface Listing<Value> {
   readonly pairs: readonly Pair<Value>[];
-  /** The total number of keys in the range, regardless of `limit` and the revision filters. */
+  /** The total number of keys in the range, or of those that match the pattern, regardless of `limit` and the revision filters. */
   readonly count: number;
   /** Whether `limit` truncated the result. */
   readonly more: boolean;
@@ -142,7 +142,7 @@ export function revisionOf(revision: number | undefined): number | undefined {
 /** Treats `Infinity` as no limit. */
 const unlessInfinite = (max: number | undefined) => (max === Number.POSITIVE_INFINITY ? undefined : max);
 
-export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Init<RangeRequest> {
+export function rangeRequest({ key, rangeEnd, glob }: FilteredSpan, options: ListOptions): Init<RangeRequest> {
   const { sortBy = 'key', order = 'ascending' } = options;
   checkReadOptions(options);
   rejectPrefixOption('a read', options);
@@ -165,6 +165,7 @@ export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Ini
     maxModRevision: unlessInfinite(options.maxModRevision),
     minCreateRevision: options.minCreateRevision,
     maxCreateRevision: unlessInfinite(options.maxCreateRevision),
+    glob,
   };
 }
 

@@ -2,7 +2,16 @@
 import { type Bytes, concatBytes, equalBytes, noBytes } from '../../base/bytes.js';
 import type { KeyValue } from '../../gen/api.js';
 import { bytesCodec, type Codec } from './codec.js';
-import { bytesOf, type Key, type Keys, type Span, spanOf } from './keys.js';
+import {
+  bytesOf,
+  type FilteredSpan,
+  filteredSpanOf,
+  type Key,
+  type KeyPattern,
+  type Keys,
+  type Span,
+  spanOf,
+} from './keys.js';
 import { Pair } from './pair.js';
 
 export class Space<Written, Read> {
@@ -19,6 +28,10 @@ export class Space<Written, Read> {
 
   span(keys: Keys): Span {
     return spanOf(keys, this.within);
+  }
+
+  filteredSpan(keys: Keys | KeyPattern): FilteredSpan {
+    return filteredSpanOf(keys, this.within);
   }
 
   /** Strips this space's prefix from a full key. Returns undefined if the key is outside the space. */

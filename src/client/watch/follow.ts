@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Caller } from '../caller.js';
 import { EtcdError } from '../errors.js';
-import type { Keys } from '../kv/keys.js';
+import type { KeyPattern, Keys } from '../kv/keys.js';
 import { pagesOf } from '../kv/pages.js';
 import { rangeRequest } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
@@ -38,7 +38,7 @@ export type Step<Value = Uint8Array> = Reset | Current | Change<Value>;
 export interface FollowTarget<Value> {
   readonly caller: Caller;
   readonly space: Space<never, Value>;
-  readonly keys: Keys;
+  readonly keys: Keys | KeyPattern;
   watch(options: WatchOptions): Watch<Value>;
   /** Returns the most recent history reset. */
   lastReset(): unknown;
@@ -91,7 +91,7 @@ async function* listExisting<Value>(
   signal: AbortSignal,
 ): AsyncGenerator<Put<Value>, number, undefined> {
   let revision = 0;
-  for await (const page of pagesOf(caller, rangeRequest(space.span(keys), {}), { signal })) {
+  for await (const page of pagesOf(caller, rangeRequest(space.filteredSpan(keys), {}), { signal })) {
     revision = page.revision;
     for (const stored of page.kvs) {
       const pair = space.pair(stored);

@@ -3,8 +3,13 @@
  *
  * A revision can have many events, and a server splits large responses into fragments. If the connection is lost
  * between two fragments, the watch resumes at the same revision, and skips the events that it has already received.
+ *
+ * Only events that match the watch's pattern are counted, because the next server may filter although the last did not.
  */
+import { type Bytes, noBytes } from '../../base/bytes.js';
+import type { Glob } from '../../base/keys/glob.js';
 import type { Event, WatchResponse } from '../../gen/api.js';
+import { parseGlob } from '../kv/keys.js';
 
 export class Position {
   /** The first revision that is not complete yet. */
@@ -13,8 +18,10 @@ export class Position {
   #received = 0;
   /** The number of events of revision `#next` that the current stream will resend. */
   #duplicates = 0;
+  readonly #glob: Glob | undefined;
 
-  constructor(next: number) {
+  constructor(next: number, glob?: Bytes) {
+    this.#glob = glob && parseGlob(glob);
     this.#next = next;
   }
 
@@ -27,9 +34,11 @@ export class Position {
     this.#duplicates = this.#received;
   }
 
-  /** Advances the position, and returns the response's events without duplicates. */
+  /** Advances the position, and returns the response's events that match and are no duplicates. */
   take({ events, fragment, header }: WatchResponse): readonly Event[] {
-    const fresh = events.filter((event) => this.#isNew(event.kv?.modRevision ?? 0));
+    const fresh = events.filter(
+      ({ kv }) => this.#glob?.matches(kv?.key ?? noBytes) !== false && this.#isNew(kv?.modRevision ?? 0),
+    );
     // Without events, the server reports progress: all events up to the revision in the header have been sent.
     if (events.length === 0) this.#markComplete(header?.revision ?? 0);
     else if (!fragment) this.#markComplete(events.at(-1)?.kv?.modRevision ?? 0);

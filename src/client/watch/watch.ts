@@ -4,7 +4,7 @@ import { checkLimits } from '../../base/call-options.js';
 import { checkOneOf } from '../../base/option-checks.js';
 import { WatchCreateRequestFilterType } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
-import type { Keys } from '../kv/keys.js';
+import type { KeyPattern, Keys } from '../kv/keys.js';
 import { revisionOf } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import { listenForAbort } from '../listen-for-abort.js';
@@ -50,7 +50,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   readonly #space: Space<never, Value>;
   readonly #signal: AbortSignal | undefined;
 
-  constructor(hub: WatchHub, space: Space<never, Value>, keys: Keys, options: WatchOptions) {
+  constructor(hub: WatchHub, space: Space<never, Value>, keys: Keys | KeyPattern, options: WatchOptions) {
     checkWatchOptions(options);
     const { revision, only, previous = false, signal } = options;
     rejectPrefixOption('watch', options);
@@ -58,7 +58,7 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
     this.#hub = hub;
     this.#space = space;
     this.#signal = signal;
-    const spec = { ...space.span(keys), filters: only === undefined ? [] : filters[only], prevKv: previous };
+    const spec = { ...space.filteredSpan(keys), filters: only === undefined ? [] : filters[only], prevKv: previous };
     this.#watcher = new Watcher(hub, spec, revisionOf(revision) || undefined);
     this.#watcher.waitsForQuota = options.waitsForQuota;
     if (signal?.aborted) this.#watcher.close(signal.reason);

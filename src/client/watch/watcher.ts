@@ -8,7 +8,7 @@ import type { Init } from '../../base/message-table.js';
 import type { Event, WatchCreateRequest, WatchResponse } from '../../gen/api.js';
 import { Feed } from '../feed.js';
 import { HistoryResetError } from '../history-reset-error.js';
-import type { Span } from '../kv/keys.js';
+import type { FilteredSpan } from '../kv/keys.js';
 import type { ReportedEvent } from './change.js';
 import { Position } from './position.js';
 import { RevisionWaiters } from './revision-waiters.js';
@@ -20,7 +20,7 @@ export interface WatcherHost {
   detach(watcher: Watcher): void;
 }
 
-export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'prevKv'> {}
+export interface WatchSpec extends FilteredSpan, Pick<WatchCreateRequest, 'filters' | 'prevKv'> {}
 
 const bufferedBytesMax = 4 << 20;
 /** The memory overhead of an event, excluding its keys and values. */
@@ -58,7 +58,7 @@ export class Watcher {
     this.question = question;
     this.isPlaced = revision !== undefined;
     this.#mayHaveHistory = revision !== undefined;
-    if (revision !== undefined) this.#position = new Position(revision);
+    if (revision !== undefined) this.#position = new Position(revision, question.glob);
     this.begun = new Promise((resolve, reject) => {
       this.#resolveStart = resolve;
       this.#rejectStart = reject;
@@ -86,7 +86,7 @@ export class Watcher {
   }
 
   place(revision: number): void {
-    this.#position ??= new Position(revision);
+    this.#position ??= new Position(revision, this.question.glob);
     this.isPlaced = true;
   }
 

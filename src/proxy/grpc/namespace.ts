@@ -2,10 +2,11 @@
  * `--namespace`: clients see only the keys that begin with a prefix, and see them without it.
  *
  * A namespace works on messages, whatever their type, because they all use the same field names: `key`,
- * `rangeEnd`, `keys`, and `name` for locks and elections.
+ * `rangeEnd`, `glob`, `keys`, and `name` for locks and elections.
  */
 import type { DescMessage } from '@bufbuild/protobuf';
 import { type Bytes, concatBytes, equalBytes } from '../../base/bytes.js';
+import { prefixedGlob } from '../../base/keys/glob.js';
 import { rangeEndOfPrefix } from '../../base/keys/range-ends.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { Reader } from '../../wire/proto/reader.js';
@@ -27,6 +28,7 @@ export class Namespace {
   request<Message extends object>(message: Message): Message {
     return mapBytesFields(message, (name, bytes) => {
       if (name === 'name' || (name === 'key' && bytes.length > 0)) return concatBytes([this.#prefix, bytes]);
+      if (name === 'glob' && bytes.length > 0) return prefixedGlob(this.#prefix, bytes);
       if (name !== 'rangeEnd' || bytes.length === 0) return bytes;
       const isOpen = bytes.length === 1 && bytes[0] === 0;
       return isOpen ? rangeEndOfPrefix(this.#prefix) : concatBytes([this.#prefix, bytes]);

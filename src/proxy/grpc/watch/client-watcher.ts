@@ -10,6 +10,8 @@
  *     live ◄──► behind ──► replaying ◄──► waiting
  *                  ▲───────────┘
  */
+import type { Glob } from '../../../base/keys/glob.js';
+import { idOf } from '../../../client/kv/keys.js';
 import { WatchCreateRequestFilterType } from '../../../gen/api.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
 import type { Span } from '../span.js';
@@ -19,6 +21,7 @@ import type { Feed } from './feed.js';
 /** Which events a watch gets. Watchers share a feed only if they agree in all of this. */
 export interface WatchSelector {
   readonly span: Span;
+  readonly glob?: Glob | undefined;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
@@ -84,8 +87,10 @@ export class ClientWatcher {
   }
 }
 
-export const selectorKeyOf = ({ span, noPut, noDelete, prevKv }: WatchSelector): string =>
-  `${Number(noPut)}${Number(noDelete)}${Number(prevKv)} ${span.name}`;
+export const selectorKeyOf = ({ span, glob, noPut, noDelete, prevKv }: WatchSelector): string =>
+  `${Number(noPut)}${Number(noDelete)}${Number(prevKv)}${globKeyOf(glob)} ${span.name}`;
+
+const globKeyOf = (glob: Glob | undefined) => (glob === undefined ? '' : `*${glob.source.length} ${idOf(glob.source)}`);
 
 export const filtersOf = ({ noPut, noDelete }: Pick<WatchSelector, 'noPut' | 'noDelete'>) => [
   ...(noPut ? [WatchCreateRequestFilterType.NOPUT] : []),
@@ -94,5 +99,5 @@ export const filtersOf = ({ noPut, noDelete }: Pick<WatchSelector, 'noPut' | 'no
 
 export function createRequestOf(selector: WatchSelector) {
   const { key, rangeEnd } = selector.span;
-  return { key, rangeEnd, prevKv: selector.prevKv, filters: filtersOf(selector) };
+  return { key, rangeEnd, glob: selector.glob?.source, prevKv: selector.prevKv, filters: filtersOf(selector) };
 }

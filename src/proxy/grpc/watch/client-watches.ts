@@ -1,11 +1,12 @@
 /** One client's watch stream. It owns the client's watchers, responds to requests in order, and paces their events. */
+import type { Glob } from '../../../base/keys/glob.js';
 import { EtcdError } from '../../../client/errors.js';
 import { isTransient } from '../../../client/retry.js';
 import type { ResponseHeader } from '../../../gen/api.js';
 import { errors, statusText } from '../../../wire/errors.js';
 import { type Call, type GrpcCode, grpcCode } from '../../../wire/grpc/service.js';
 import { needsLastProgress } from '../../../wire/last-progress.js';
-import type { WatchCreateRequest } from '../../../wire/messages/watch-request.js';
+import { globOf, type WatchCreateRequest } from '../../../wire/messages/watch-request.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
 import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
@@ -26,8 +27,8 @@ const noWatch = -1;
 
 /** The memory of a stream and of a watcher, each with its upstream counterpart. That includes a replay's window. */
 export const streamBytes = 8192;
-export const watcherBytesOf = ({ key, rangeEnd }: Pick<Span, 'key' | 'rangeEnd'>): number =>
-  1024 + 4 * (key.length + rangeEnd.length);
+export const watcherBytesOf = ({ key, rangeEnd }: Pick<Span, 'key' | 'rangeEnd'>, glob?: Glob): number =>
+  1024 + 4 * (key.length + rangeEnd.length) + 2 * (glob?.sizeBytes ?? 0);
 
 /** A queued request. `respond` is set once it is ready, and called after those of all earlier requests. */
 interface QueuedRequest {
@@ -46,6 +47,8 @@ export class ClientWatches {
   replay: Replay | undefined;
   /** The watchers that are behind, longest waiting first. Some may have changed their state since. */
   readonly #behind = new Fifo<ClientWatcher>();
+  /** The watchers that `skipped` was called for, until their clients have been told. */
+  readonly #skipped = new Set<ClientWatcher>();
   #requests: QueuedRequest[] = [];
   #nextId = 0;
   #isPumping = false;
@@ -62,7 +65,7 @@ export class ClientWatches {
   get memoryBytes(): number {
     let bytes = streamBytes;
     for (const queued of this.#requests) bytes += queued.bytes;
-    for (const { spec } of this.watchers.values()) bytes += watcherBytesOf(spec.span);
+    for (const { spec } of this.watchers.values()) bytes += watcherBytesOf(spec.span, spec.glob);
     return bytes;
   }
 
@@ -73,13 +76,17 @@ export class ClientWatches {
 
   // Requests
 
-  create(request: WatchCreateRequest, hasMemory = true): void {
-    if (!hasMemory) return this.#markReady(this.#enqueue(), () => this.#reject(errors.tooManyWatchers.text));
-    const queued = this.#enqueue(watcherBytesOf(request));
+  /** `admitMemory` returns false if the proxy has too little memory for the watcher. */
+  create(request: WatchCreateRequest, admitMemory = (_bytes: number) => true): void {
+    const glob = globOf(request);
+    if (typeof glob === 'string') return this.#markReady(this.#enqueue(), () => this.#reject(errors[glob].text));
+    const bytes = watcherBytesOf(request, glob);
+    if (!admitMemory(bytes)) return this.#markReady(this.#enqueue(), () => this.#reject(errors.tooManyWatchers.text));
+    const queued = this.#enqueue(bytes);
     const { watchId: id, startRevision, noPut, noDelete, prevKv, progressNotify, fragment } = request;
     if (startRevision < 0) return this.#markReady(queued, () => this.#reject(errors.compacted.text));
     const span = new Span(request.key.slice(), request.rangeEnd.slice());
-    const spec = { id, span, startRevision, noPut, noDelete, prevKv, progressNotify, fragment };
+    const spec = { id, span, glob, startRevision, noPut, noDelete, prevKv, progressNotify, fragment };
     const admitted = (header: ResponseHeader | undefined) => {
       const ready = () => this.#markReady(queued, () => this.#startWatcher(spec, header));
       // A watch "from now" waits until its feed has started. Otherwise a write could come between the permission check
@@ -104,7 +111,7 @@ export class ClientWatches {
     if (id === undefined) return this.#reject(errors.watchIdDuplicate.text);
     const watcher = new ClientWatcher(this, { ...spec, id }, spec.startRevision || revision + 1);
     this.watchers.set(id, watcher);
-    this.outbox.sendControl({ header, watchId: id, created: true });
+    this.outbox.sendControl({ header, watchId: id, created: true, filtered: spec.glob !== undefined });
     this.group.assignUpstream(watcher);
   }
 
@@ -180,6 +187,7 @@ export class ClientWatches {
       if (watcher?.state === 'behind') this.#catchUp(watcher);
       outbox.flush();
     }
+    if (this.#skipped.size > 0) this.#reportSkipped();
     this.replay?.updateFlow(isDrained);
     if (this.#requests.length < queuedRequestsMax && !this.isClosed) this.call.resume();
   }
@@ -224,6 +232,26 @@ export class ClientWatches {
     this.pump();
   }
 
+  /** Called when a watcher has passed changes that did not match its pattern. Its client must be able to resume there. */
+  skipped(watcher: ClientWatcher): void {
+    const { scheduler } = this.group;
+    this.#skipped.add(watcher);
+    scheduler.wake(this);
+    scheduler.deliver(0);
+  }
+
+  /** Sends the positions of those watchers, once all their events have been sent. */
+  #reportSkipped(): void {
+    const { outbox, group } = this;
+    for (const watcher of this.#skipped) {
+      if (!outbox.isIdle || outbox.blockingWatcher !== undefined) return;
+      this.#skipped.delete(watcher);
+      const revision = watcher.next - 1;
+      if (group.header !== undefined && watcher.position.events === 0 && revision >= watcher.resumeRevision)
+        outbox.sendControl({ header: { ...group.header, revision }, watchId: watcher.spec.id, filtered: true });
+    }
+  }
+
   /** Sends a progress notification, if the watcher wants one and is at this revision. */
   notifyProgress({ spec, next }: ClientWatcher, revision: number): void {
     if (!spec.progressNotify) return;
@@ -250,6 +278,7 @@ export class ClientWatches {
     if (this.outbox.blockingWatcher === watcher)
       return this.interrupt('a watch has ended while its events were being sent');
     this.watchers.delete(watcher.spec.id);
+    this.#skipped.delete(watcher);
     this.group.detach(watcher, 'ended');
     this.outbox.sendControl({ header: this.group.header ?? {}, watchId: watcher.spec.id, canceled: true, ...details });
   }

@@ -4,7 +4,8 @@
  * They are never fully decoded, because objects take twenty times the memory of small events. All watchers are sent the
  * same bytes.
  */
-import { type Bytes, noBytes } from '../../../base/bytes.js';
+import { type Bytes, concatBytes, noBytes } from '../../../base/bytes.js';
+import type { Glob } from '../../../base/keys/glob.js';
 import { WatchResponse } from '../../../gen/api.js';
 import { decodeFailure } from '../../../wire/proto/failure.js';
 import { Reader } from '../../../wire/proto/reader.js';
@@ -56,6 +57,14 @@ export class EventBatch {
 
   *keys(): Iterable<Bytes> {
     for (const event = new EventCursor(this.bytes); event.next();) yield event.key;
+  }
+
+  /** The events whose keys match. */
+  matching(glob: Glob): EventBatch {
+    const kept: Bytes[] = [];
+    for (const event = new EventCursor(this.bytes); event.next();)
+      if (glob.matches(event.key)) kept.push(this.bytes.subarray(event.start, event.end));
+    return kept.length === this.count ? this : new EventBatch(concatBytes(kept), this.header);
   }
 
   /** The events from this revision on. */

@@ -10,6 +10,7 @@ import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
 import { type ClientWatcher, createRequestOf, type WatchSelector } from './client-watcher.js';
 import type { EventBatch, UpstreamResponse } from './event-batch.js';
+import { UpstreamFilter } from './upstream-filter.js';
 import type { WatchGroup } from './watch-group.js';
 
 export class Feed implements StreamWatch {
@@ -27,11 +28,14 @@ export class Feed implements StreamWatch {
    */
   readonly waitsForQuota = false;
   readonly #batches: EventBatch[] = [];
+  readonly #filter: UpstreamFilter | undefined;
 
   constructor(
     readonly group: WatchGroup,
     readonly selector: WatchSelector,
-  ) {}
+  ) {
+    this.#filter = selector.glob && new UpstreamFilter(selector.glob);
+  }
 
   get hasStarted(): boolean {
     return this.next > 0;
@@ -70,13 +74,17 @@ export class Feed implements StreamWatch {
     if (this.isConfirmed) this.next = Math.max(this.next, revision + 1);
   }
 
-  receive({ header, batch: received }: UpstreamResponse): void {
+  receive(response: UpstreamResponse): void {
+    // A feed asks for no fragments, so the filter never holds a response back.
+    const { header, batch: received, filtered } = this.#filter?.apply(response) ?? response;
     const { scheduler } = this.group;
     this.group.header = header;
     if (received === undefined) {
       this.progressed(header?.revision ?? 0);
-      for (const watcher of this.watchers)
-        if (watcher.state === 'live') watcher.client.notifyProgress(watcher, this.next - 1);
+      for (const watcher of this.watchers) {
+        if (filtered) watcher.client.skipped(watcher);
+        else if (watcher.state === 'live') watcher.client.notifyProgress(watcher, this.next - 1);
+      }
       return;
     }
     const batch = received.since(this.next);

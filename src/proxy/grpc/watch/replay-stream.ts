@@ -14,6 +14,7 @@ import type { ClientWatches } from './client-watches.js';
 import { type EventBatch, fragmentBytes, type UpstreamResponse } from './event-batch.js';
 import { progressIntervalMs } from './progress-requests.js';
 import { ResumingStream } from './resuming-stream.js';
+import { UpstreamFilter } from './upstream-filter.js';
 
 /** The upstream watch of one watcher. It ends with its stream. */
 class ReplayWatch implements StreamWatch {
@@ -26,11 +27,14 @@ class ReplayWatch implements StreamWatch {
   duplicatesToSkip = 0;
   /** The last revision of a fragment, which the next fragment may continue. */
   partialRevision: EventBatch | undefined;
+  readonly #filter: UpstreamFilter | undefined;
 
   constructor(
     readonly watcher: ClientWatcher,
     readonly replay: Replay,
-  ) {}
+  ) {
+    this.#filter = watcher.spec.glob && new UpstreamFilter(watcher.spec.glob);
+  }
 
   get resumesAt() {
     return { key: this.watcher.spec.span.key, revision: this.watcher.client.outbox.resumesAt(this.watcher).next };
@@ -56,7 +60,8 @@ class ReplayWatch implements StreamWatch {
   }
 
   receive(response: UpstreamResponse): void {
-    this.replay.onResponse(this, response);
+    const passed = this.#filter === undefined ? response : this.#filter.apply(response);
+    if (passed !== undefined) this.replay.onResponse(this, passed);
   }
 }
 
@@ -160,13 +165,14 @@ export class Replay {
     }
   }
 
-  onResponse(watch: ReplayWatch, { header, batch, fragment }: UpstreamResponse): void {
+  onResponse(watch: ReplayWatch, { header, batch, fragment, filtered }: UpstreamResponse): void {
     const { watcher } = watch;
     const { outbox } = this.client;
     this.#activeMs = this.#nowMs;
     if (batch === undefined) {
       if (outbox.blockingWatcher !== watcher) watcher.skipTo((header?.revision ?? 0) + 1);
-      this.client.notifyProgress(watcher, header?.revision ?? 0);
+      if (filtered) this.client.skipped(watcher);
+      else this.client.notifyProgress(watcher, header?.revision ?? 0);
     } else if ((outbox.blockingWatcher ?? watcher) === watcher) this.#forward(watch, batch, fragment);
     else {
       // Another watcher's message must be completed first, so these events cannot be queued. Fetch them again later.

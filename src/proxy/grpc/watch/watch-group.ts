@@ -107,6 +107,7 @@ export class WatchGroup implements TokenState {
     this.#attach(watcher, feed);
     watcher.markServed();
     if (watcher.isResuming) client.fellBehind(watcher);
+    if (state === 'replaying' && watcher.spec.glob !== undefined) client.skipped(watcher);
     client.pump();
     if (state === 'replaying') this.#retryWaiting();
     return true;

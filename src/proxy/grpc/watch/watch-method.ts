@@ -7,7 +7,7 @@ import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { PerTokenPool, TokenCaller } from '../per-token-pool.js';
-import { ClientWatches, streamBytes, watcherBytesOf } from './client-watches.js';
+import { ClientWatches, streamBytes } from './client-watches.js';
 import { Scheduler, type WatchDeps } from './scheduler.js';
 import { WatchCaller } from './watch-caller.js';
 import { WatchGroup } from './watch-group.js';
@@ -65,7 +65,7 @@ export class WatchProxy implements Method {
     const failure = this.#request.decode(bytes, start, end);
     if (failure !== decodeFailure.none) return client.fail(streamDecodeError(failure));
     const { union } = this.#request;
-    if (union.kind === 'create') client.create(union, this.#memory.admit(watcherBytesOf(union)));
+    if (union.kind === 'create') client.create(union, (bytes) => this.#memory.admit(bytes));
     else if (union.kind === 'cancel') client.cancel(union.watchId);
     else if (union.kind === 'progress') client.requestProgress();
   }

@@ -658,6 +658,7 @@ export const suites = [
       nodeTest('tests/e2e/prompts.test.js'),
       nodeTest('tests/e2e/unattended.test.js'),
       nodeTest('tests/e2e/mirror.test.js'),
+      nodeTest('tests/e2e/patterns.test.ts'),
     ],
     needs: ['go', 'script'],
     proves:

@@ -155,6 +155,7 @@ export const rules = [
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages installs long'),
   rule('a guide that runs as a test', 'docs/how-to/settings.md', 'operators'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
+  rule('the guide to patterns', 'docs/how-to/patterns.md', 'operators'),
   rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),
   rule('the runner of unit tests', 'tools/test.js tools/test/ tools/reporter.js', 'long'),
   rule('publishing', 'tools/publish.js tools/publish/', 'publish'),

@@ -1,6 +1,8 @@
 /** `quoratectl get` */
 
 import type { Init } from '../../../base/message-table.js';
+import { parseGlob } from '../../../client/kv/keys.js';
+import { readRange } from '../../../client/kv/read-range.js';
 import {
   type KeyValue,
   kvService,
@@ -20,6 +22,7 @@ import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
+import { globFlag, globRange, hintAtGlob } from './glob.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
 import { revisionAt } from './write-history.js';
@@ -46,6 +49,7 @@ const getFlags: readonly CommandFlag[] = [
   int('limit', 'Maximum number of results'),
   bool('prefix', 'Get keys with matching prefix'),
   bool('from-key', 'Get keys that are greater than or equal to the given key using byte compare'),
+  globFlag,
   int('rev', 'Specify the kv revision'),
   text('time', 'Read the keys as they were at this time, such as 2026-03-01T14:30:00Z or "10m ago"'),
   bool('keys-only', 'Get only the keys'),
@@ -73,20 +77,19 @@ export const getCommand: Command = {
     // The other formats begin with the header, which a stream sends last.
     const printsOnlyPairs = session.format === 'simple' && !session.isOn('tree') && !session.isOn('count-only');
     if (session.isOn('stream') && printsOnlyPairs) return printStream(session, request, { ...style, valueOnly });
-    const response = await (session.isOn('stream')
-      ? streamedRange(session, request)
-      : session.call(kvService.range, request));
+    const response = await (session.isOn('stream') ? streamedRange(session, request) : readRange(session, request, {}));
     if (session.isOn('count-only') && session.format !== 'fields')
       throw badArguments('--count-only is only for `--write-out=fields`');
     if (valueOnly && session.format !== 'simple')
       throw badArguments('print-value-only is only for `--write-out=simple`');
     if (session.isOn('tree')) session.show({ simple: () => treeText(response.kvs, !session.isOn('keys-only')) });
-    else session.show(formatRange(response, { ...style, valueOnly }));
+    else session.show(formatRange({ ...response, filtered: false }, { ...style, valueOnly }));
+    if (response.count === 0) hintAtGlob(session);
   }),
 };
 
 /** Returns the revision for `--time`, and prints it to standard error. */
-async function chosenRevision(session: Session): Promise<number> {
+export async function chosenRevision(session: Session): Promise<number> {
   if (session.isGiven('rev')) throw badArguments('`--time` and `--rev` cannot be set at the same time, choose one');
   const { revision, minRevision, time } = await revisionAt(session, 'time');
   if (revision === 0) {
@@ -106,7 +109,7 @@ export function getRequest(args: readonly string[], flags: FlagValues): Init<Ran
   const revision = (name: string) => Math.max(0, Number(flags.get(name)));
   if (args.length === 0)
     throw badArguments('get command needs one argument as key and an optional argument as range_end');
-  const range = keyRange(args, isOn('prefix'), isOn('from-key'));
+  const range = globRange(args, flags) ?? keyRange(args, isOn('prefix'), isOn('from-key'));
   limitArguments('get', args, 2);
   if (isOn('keys-only') && isOn('count-only'))
     throw badArguments('`--keys-only` and `--count-only` cannot be set at the same time, choose one');
@@ -135,31 +138,57 @@ function sorting(flags: FlagValues): Pick<RangeRequest, 'sortOrder' | 'sortTarge
   if (sortOrder === undefined) throw badFeature(`bad sort order ${order}`);
   if (sortTarget === undefined) throw badFeature(`bad sort target ${target}`);
   // Ascending key order is the default. Requesting it explicitly makes servers read the full range before the limit.
-  const isDefault = sortTarget === RangeRequestSortTarget.KEY && sortOrder === RangeRequestSortOrder.ASCEND;
-  return { sortTarget, sortOrder: isDefault ? RangeRequestSortOrder.NONE : sortOrder };
+  if (sortTarget === RangeRequestSortTarget.KEY && sortOrder !== RangeRequestSortOrder.DESCEND)
+    return { sortTarget, sortOrder: RangeRequestSortOrder.NONE };
+  // Without an order, servers sort only the keys up to the limit. Which keys those are depends on who applies a pattern.
+  return {
+    sortTarget,
+    sortOrder: flags.get('glob') === 'true' ? sortOrder || RangeRequestSortOrder.ASCEND : sortOrder,
+  };
 }
 
 function checkBounds(name: string, min: number, max: number): void {
   if (max > 0 && min > max) throw badFeature(`getMin${name}(=${min}) > getMax${name}(=${max})`);
 }
 
-const chunksOf = (session: Session, request: Init<RangeRequest>) =>
-  session.responses(kvService.rangeStream, request, { requireLeader: request.serializable !== true });
+async function* chunksOf(session: Session, request: Init<RangeRequest>): AsyncGenerator<RangeResponse> {
+  const options = { requireLeader: request.serializable !== true };
+  for await (const { rangeResponse } of session.responses(kvService.rangeStream, request, options))
+    if (rangeResponse !== undefined) yield rangeResponse;
+}
+
+/** Applies a pattern's limit and count here, because only the last chunk says whether the server has filtered. */
+async function* matchingChunksOf(session: Session, request: Init<RangeRequest>): AsyncGenerator<RangeResponse> {
+  if (request.glob === undefined) return yield* chunksOf(session, request);
+  const glob = parseGlob(request.glob);
+  const { limit = 0, countOnly = false, keysOnly } = request;
+  const keysMax = countOnly ? 0 : limit > 0 ? limit : Number.POSITIVE_INFINITY;
+  let count = 0;
+  const unlimited = { ...request, limit: 0, countOnly: false, keysOnly: keysOnly || countOnly };
+  for await (const chunk of chunksOf(session, unlimited)) {
+    const matching = chunk.kvs.filter(({ key }) => glob.matches(key));
+    const kvs = matching.slice(0, Math.max(0, keysMax - count));
+    count += matching.length;
+    yield { ...chunk, kvs, count, more: !countOnly && count > keysMax };
+  }
+}
 
 /** Prints each chunk as it arrives, so that a range of any size takes bounded memory. */
 async function printStream(session: Session, request: Init<RangeRequest>, style: PairStyle): Promise<void> {
-  for await (const { rangeResponse } of chunksOf(session, request)) {
-    if (rangeResponse !== undefined) session.show(formatRange(rangeResponse, style));
+  let count = 0;
+  for await (const chunk of matchingChunksOf(session, request)) {
+    session.show(formatRange(chunk, style));
+    count = chunk.count;
     await session.output.drained?.();
   }
+  if (count === 0) hintAtGlob(session);
 }
 
 /** Reads the range as a stream, which uses less memory on the server. */
 async function streamedRange(session: Session, request: Init<RangeRequest>): Promise<RangeResponse> {
   let merged: RangeResponse = { kvs: [], more: false, count: 0 };
   const kvs: KeyValue[] = [];
-  for await (const { rangeResponse } of chunksOf(session, request)) {
-    if (rangeResponse === undefined) continue;
+  for await (const rangeResponse of matchingChunksOf(session, request)) {
     const { header = merged.header, more, count } = rangeResponse;
     for (const pair of rangeResponse.kvs) kvs.push(pair);
     merged = { header, kvs, more: more || merged.more, count: count || merged.count };

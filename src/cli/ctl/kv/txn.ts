@@ -96,7 +96,7 @@ async function readPart<T>(part: string, read: (line: string) => Promise<Init<T>
 
 const commands = [putCommand, getCommand, delCommand];
 /** Flags that work only if the request is a command of its own. */
-const commandOnlyFlags = ['print-value-only', 'stream', 'time', 'tree', 'decode', 'show-secrets', 'dry-run'];
+const commandOnlyFlags = ['print-value-only', 'stream', 'time', 'tree', 'decode', 'show-secrets', 'dry-run', 'glob'];
 
 /** Reads a line such as `put --lease=1 key "a value"`. */
 async function operationOf(line: string, output: Output): Promise<Init<RequestOp>> {

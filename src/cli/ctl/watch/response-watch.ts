@@ -75,7 +75,7 @@ export class ResponseWatch implements StreamWatch {
   }
 
   created({ header }: WatchResponse): void {
-    this.#position ??= new Position(this.#request.startRevision || (header?.revision ?? 0) + 1);
+    this.#position ??= new Position(this.#request.startRevision || (header?.revision ?? 0) + 1, this.#request.glob);
     if (this.#state === 'wantsProgress') this.#stream.requestProgress();
     this.#state = 'created';
   }
@@ -84,6 +84,9 @@ export class ResponseWatch implements StreamWatch {
     const events = this.#position?.take(response) ?? [];
     // A member that ends the stream may send progress unasked. That moves the position, and is no output.
     if (events.length === 0 && !response.canceled && !this.#hasAskedForProgress) return;
+    // Neither are changes that did not match the pattern, whether the member or the position has dropped them.
+    const hasSkipped = this.#request.glob !== undefined && (response.filtered || response.events.length > 0);
+    if (events.length === 0 && hasSkipped) return;
     this.#unreadBytes += bytesOf(events);
     this.#responses.push({ ...response, events });
     if (this.#unreadBytes >= readAheadBytes) this.#stream.pause();

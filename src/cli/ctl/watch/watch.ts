@@ -14,6 +14,7 @@ import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { badArguments, exitCode, Failure, goErrorText, invalidInput } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
+import { globFlag, globRange } from '../kv/glob.js';
 import { keyRange } from '../kv/key-range.js';
 import { type PairStyle, pairText } from '../kv/pair-text.js';
 import { wordsOf } from '../kv/words.js';
@@ -27,6 +28,7 @@ import { ResponseWatch } from './response-watch.js';
 const watchFlags: readonly CommandFlag[] = [
   { ...bool('interactive', 'Interactive mode'), short: 'i' },
   bool('prefix', 'Watch on a prefix if prefix is set'),
+  globFlag,
   int('rev', 'Revision to start watching'),
   bool('prev-kv', 'get the previous key-value pair before the event happens'),
   bool('progress-notify', 'get periodic watch progress notification from server'),
@@ -49,7 +51,7 @@ export const watchCommand: Command = {
 async function startWatch(session: Session, { keys }: WatchArguments, flags: FlagValues): Promise<ResponseWatch> {
   const isPrefix = flags.get('prefix') === 'true';
   if (keys.length === 2 && isPrefix) throw badArguments('`range_end` and `--prefix` are mutually exclusive');
-  const range = keyRange(keys, isPrefix, false);
+  const range = globRange(keys, flags) ?? keyRange(keys, isPrefix, false);
   return new ResponseWatch(await session.channel(), {
     ...range,
     startRevision: Number(flags.get('rev')),
@@ -96,7 +98,7 @@ async function execPerEvent(session: Session, { events, header }: WatchResponse,
 /** Runs interactive mode: reads `watch` and `progress` commands until the input ends. */
 async function runInteractive(session: Session, envKeys: readonly string[]): Promise<never> {
   limitArguments('watch --interactive', session.args, 0);
-  const unused = ['prefix', 'rev', 'prev-kv'].find((flag) => session.isGiven(flag));
+  const unused = ['prefix', 'glob', 'rev', 'prev-kv'].find((flag) => session.isGiven(flag));
   if (unused !== undefined) throw badArguments(`with --interactive, --${unused} belongs on each line of the input`);
   const watches: ResponseWatch[] = [];
   const failed = new Promise<never>((_resolve, reject) => {

@@ -1,6 +1,7 @@
 // Proves: whatever encoding a client chooses, the filter passes on the request that a decoder would encode again. It
 // rejects what is malformed, and what has too many operations.
 import { deepEqual, equal, ok } from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { test } from 'node:test';
 import { type DescMethod, toBinary } from '@bufbuild/protobuf';
 import { methodDemands } from '../../auth/demands.js';
@@ -90,6 +91,12 @@ test('the deepest transaction that is permitted is encoded again, and a deeper o
     code: 13,
     text: 'grpc: error unmarshalling request: proto: exceeded maximum recursion depth',
   });
+});
+
+test('that fits on the stack of a new process too, whose frames are larger', () => {
+  const flags = ['--no-opt', '--no-maglev', '--no-sparkplug', '--test-name-pattern=^the deepest'];
+  const output = execFileSync(process.execPath, [...flags, import.meta.filename], { env: {}, encoding: 'utf8' });
+  ok(output.includes('pass 1'), output);
 });
 
 test('the elements of all lists count together', () => {

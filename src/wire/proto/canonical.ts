@@ -144,24 +144,33 @@ export function toCanonical(shape: Shape, bytes: Bytes, start: number, end: numb
   return out.bytes.subarray(0, out.at);
 }
 
-/** A message that occurs several times has several `parts`, which protobuf merges. */
+interface FieldValue {
+  readonly tag: number;
+  readonly rule: FieldRule;
+  readonly ranges: Ranges;
+}
+
+/**
+ * A message that occurs several times has several `parts`, which protobuf merges.
+ *
+ * This recurses 2,000 times for the deepest transaction. An iterator would make its frame too large for the stack,
+ * until V8 has optimized it.
+ */
 function writeMessage(out: Writer, shape: Shape, bytes: Bytes, parts: Ranges): void {
   const values = collectValues(shape, bytes, parts);
-  for (const [tag, rule] of shape) {
-    const value = values.get(rule.bit);
-    if (value?.tag !== tag) continue;
-    const step = rule.isList ? 2 : value.ranges.length;
+  for (let value = values.shift(); value !== undefined; value = values.shift()) {
+    const step = value.rule.isList ? 2 : value.ranges.length;
     for (let at = 0; at < value.ranges.length; at += step) {
       const ranges = value.ranges.slice(at, at + step);
-      if (rule.shape === undefined) writeScalar(out, tag, rule, bytes, ranges);
-      else writeNested(out, tag, rule.shape, bytes, ranges);
+      if (value.rule.shape === undefined) writeScalar(out, value.tag, value.rule, bytes, ranges);
+      else writeNested(out, value.tag, value.rule.shape, bytes, ranges);
     }
   }
 }
 
-/** Finds what counts of each field, by its bit: all elements of a list, all parts of a message, or the last scalar. */
-function collectValues(shape: Shape, bytes: Bytes, parts: Ranges) {
-  const values = new Map<number, { readonly tag: number; readonly ranges: Ranges }>();
+/** Finds what counts of each field, in their order: all elements of a list, all parts of a message, or the last scalar. */
+function collectValues(shape: Shape, bytes: Bytes, parts: Ranges): FieldValue[] {
+  const values = new Map<number, FieldValue>();
   for (let at = 0; at < parts.length; at += 2) {
     reader.open(bytes, parts[at] as number, parts[at + 1] as number);
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
@@ -172,11 +181,11 @@ function collectValues(shape: Shape, bytes: Bytes, parts: Ranges) {
       const start = rule.kind === 'varint' ? afterTag : reader.fieldStart;
       const earlier = values.get(rule.bit);
       const continuesEarlier = earlier?.tag === tag && (rule.isList || rule.kind === 'message');
-      if (!continuesEarlier) values.set(rule.bit, { tag, ranges: [start, reader.at] });
+      if (!continuesEarlier) values.set(rule.bit, { tag, rule, ranges: [start, reader.at] });
       else if (rule.isList || reader.at > start) earlier.ranges.push(start, reader.at);
     }
   }
-  return values;
+  return [...values.values()].sort((a, b) => a.tag - b.tag);
 }
 
 function writeScalar(out: Writer, tag: number, rule: FieldRule, bytes: Bytes, [start = 0, end = 0]: Ranges): void {

@@ -53,8 +53,8 @@ function situationsOf(limitBytes: number): Record<string, number[]> {
   return {
     'full data': [...member, plan.stateBytes, plan.reservedWatcherBytes, plan.writeBytes],
     writes: flood(requests, plan.uncommittedBytes, plan.unwrittenBytes, 2 * plan.appendBytes),
-    'slow uploads': flood((1 + asideLanes.requests) * requests, plan.writeBytes),
-    'unread responses': flood((1 + asideLanes.responses) * responses, plan.responseBytes),
+    'slow uploads': flood((1 + asideLanes.requests * transit.asideScale) * requests, plan.writeBytes),
+    'unread responses': flood((1 + asideLanes.responses * transit.asideScale) * responses, plan.responseBytes),
     'sorted ranges': flood(plan.sortedRangeBytesMax),
     watchers: flood(plan.watcherBytesMax, transit.eventBytes, transit.slowEventBytes),
     connections: flood(borrowedBytes, plan.reservedWatcherBytes),

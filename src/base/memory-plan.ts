@@ -95,6 +95,8 @@ export function transitPlanOf(limitBytes: number) {
     largeResponseBytes: unitBytes,
     eventBytes: unitBytes,
     slowEventBytes: unitBytes / 2,
+    /** Larger lanes would serve nobody faster. But slow clients need only memory, so their space beside them grows on. */
+    asideScale: Math.max(1, limitBytes / fullBuffersBytes),
     /** Whatever cannot wait for a lane: open calls, small messages, and the buffers of connections. */
     poolBytes: Math.min(limitBytes, 2 * fullBuffersBytes) / 8,
   };

@@ -130,6 +130,7 @@ export class TransitBudget {
     this.#requests[1].bytesMax = plan.largeRequestBytes;
     this.#responses[0].bytesMax = plan.mediumResponseBytes;
     this.#responses[1].bytesMax = plan.largeResponseBytes;
+    for (const lane of [...this.#requests, ...this.#responses]) lane.asideScale = plan.asideScale;
     this.events.bytesMax = plan.eventBytes;
     this.slowEvents.bytesMax = plan.slowEventBytes;
     this.poolBytesMax = plan.poolBytes;

@@ -1,6 +1,7 @@
 // Proves: a lane grants no more than it has, serves its clients in turn, and makes only stalled or slow holders give way.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { TransitBudget } from './budget.js';
 import { Lane } from './lane.js';
 
 /** A lane of 100 bytes. A claim's name begins with the letter of its client. */
@@ -180,4 +181,19 @@ test('slow holders step aside for others, until they take twice the lane', () =>
   deepEqual(pass(100), ['d granted']);
   for (const claim of claims) claim.release();
   deepEqual([lane.usedBytes, lane.freeBytes], [0, 100]);
+});
+
+test('1 GiB of stalled senders or readers gives way under a limit of 4 GiB, but not under 24 GiB', () => {
+  const mib = 2 ** 20;
+  const refusedAt = (limitGib: number, kind: 'requests' | 'responses') => {
+    const budget = new TransitBudget(() => limitGib * 1024 * mib);
+    let refused = 0;
+    const holder = { granted() {}, progress: () => 0, giveWay: () => void refused++ };
+    const claims = Array.from({ length: 1024 }, () => budget[kind](mib).reserve({}, mib, holder));
+    for (let nowMs = 0; nowMs < 60_000; nowMs += 250) budget.tick(nowMs);
+    equal(claims.filter(({ state }) => state === 'waiting').length, 0);
+    return refused;
+  };
+  for (const kind of ['requests', 'responses'] as const)
+    deepEqual([refusedAt(4, kind) > 0, refusedAt(24, kind)], [true, 0], kind);
 });

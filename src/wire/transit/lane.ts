@@ -65,6 +65,8 @@ export class Claim {
 
 export class Lane {
   usedBytes = 0;
+  /** Multiplies the space for the holders that step aside. */
+  asideScale = 1;
   #bytesMax: number;
   #asideBytes = 0;
   readonly #patience: Patience;
@@ -238,7 +240,7 @@ export class Lane {
   }
 
   get #asideBytesMax(): number {
-    return this.#patience.aside.lanes * this.#bytesMax;
+    return this.#patience.aside.lanes * this.asideScale * this.#bytesMax;
   }
 
   /** Moves the oldest claims of `slow` aside. Those for which there is no space stay in the set. */

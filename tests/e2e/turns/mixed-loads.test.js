@@ -160,4 +160,8 @@ for (const program of ['quorate', 'etcd'])
     for (const [i, { done, errors }] of result.crowds.entries())
       deepEqual([done, errors], [2, 0], JSON.stringify(crowds[i]));
     deepEqual(Object.keys(incidentsOf({ ...result, load: { ...load, memoryMiB: 10 } })), ['over the limit']);
+    const unlimited = { ...result, load: { ...load, memoryMiB: 10, isUnlimited: true } };
+    deepEqual(incidentsOf(unlimited), {});
+    const refused = result.crowds.slice(0, 1).map((each) => ({ ...each, reasons: { REFUSED_STREAM: 1 } }));
+    deepEqual(Object.keys(incidentsOf({ ...unlimited, crowds: refused })), ['refused for memory']);
   });

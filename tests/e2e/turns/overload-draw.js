@@ -16,6 +16,7 @@ import { fraction, size } from './draw.js';
  * @typedef {object} Overload
  * @property {string} name A seed, or the name of a fixed load.
  * @property {number} memoryMiB The limit of the proxy if there is one, and otherwise of each member.
+ * @property {boolean} [isUnlimited] The crowds are sized for that limit, but it is not set.
  * @property {number} members
  * @property {number} identities
  * @property {boolean} isTls
@@ -165,10 +166,11 @@ function drawClients(random, { bytes, connections: connectionsMax, allowsJson },
 }
 
 /** @type {(load: Overload) => string} */
-export function describeOverload({ name, memoryMiB, members, identities, isTls, proxy, crowds }) {
+export function describeOverload({ name, memoryMiB, isUnlimited, members, identities, isTls, proxy, crowds }) {
   const servers = members === 1 ? 'one member' : `${members} members`;
   const target = proxy === undefined ? servers : `a proxy${proxy === 'namespace' ? ' with a namespace' : ''}`;
-  const setting = [`${target} of ${memoryMiB} MiB`, ...(isTls ? ['TLS'] : []), `identities ${identities}`];
+  const size = isUnlimited ? 'and no memory limit' : `of ${memoryMiB} MiB`;
+  const setting = [`${target} ${size}`, ...(isTls ? ['TLS'] : []), `identities ${identities}`];
   const lines = crowds.map(({ kind, ...sizes }) => {
     const shown = Object.entries(sizes).filter(([, value]) => value);
     return `  ${kind}: ${shown.map(([name, value]) => (value === true ? name : `${name} ${value}`)).join(', ')}`;

@@ -90,9 +90,9 @@ async function boot(scope, load, program) {
 }
 
 /** @type {(scope: Scope, server: ConstructorParameters<typeof ControlGroup>[2], load: Overload) => ControlGroup} */
-function limit(scope, server, { memoryMiB }) {
+function limit(scope, server, { memoryMiB, isUnlimited }) {
   const group = new ControlGroup(scope, 'memory', server);
-  group.limitMemory(memoryMiB * 2 ** 20);
+  if (!isUnlimited) group.limitMemory(memoryMiB * 2 ** 20);
   group.countSockets();
   return group;
 }

@@ -15,6 +15,7 @@ const kinds = /** @type {const} */ ([
   'wrong event',
   'never ended',
   'slow reader cut off',
+  'refused for memory',
   'not measured',
 ]);
 
@@ -28,13 +29,19 @@ export function incidentsOf({ load, kills, peak, elections, isLeaseLost, violati
     .filter((_, i) => load.crowds[i]?.stall === 'slow' && !load.crowds[i]?.isJson)
     .flatMap(({ reasons }) => Object.keys(reasons))
     .filter((reason) => /^the (connection was closed|stream was reset)/.test(reason));
+  const refusals = [
+    ...crowds.flatMap(({ reasons }) => Object.keys(reasons)),
+    ...Object.values(probes).map(({ error }) => error ?? ''),
+  ].filter((reason) => /memory|REFUSED_STREAM/.test(reason));
   return {
-    ...(peak.totalMiB > load.memoryMiB && { 'over the limit': `${peak.totalMiB} MiB with the sockets` }),
+    ...(!load.isUnlimited &&
+      peak.totalMiB > load.memoryMiB && { 'over the limit': `${peak.totalMiB} MiB with the sockets` }),
     ...(elections > 0 && { election: `${elections}` }),
     ...(isLeaseLost && { 'lost lease': "the probes'" }),
     ...(violations.length > 0 && { 'wrong event': violations.join('; ') }),
     ...(unended > 0 && { 'never ended': `${unended} calls` }),
     ...(cutOff.length > 0 && { 'slow reader cut off': cutOff.join('; ') }),
+    ...(load.isUnlimited && refusals.length > 0 && { 'refused for memory': refusals.join('; ') }),
     ...(failure !== undefined && { 'not measured': failure }),
   };
 }
@@ -75,7 +82,8 @@ export function summarize(results) {
   /** @type {(own: Result[], kind: (typeof kinds)[number]) => string[]} */
   const namesWith = (own, kind) => own.filter((result) => kind in incidentsOf(result)).map(({ load }) => load.name);
   /** @type {(own: Result[]) => string} */
-  const peakShare = (own) => short(Math.max(...own.map(({ peak, load }) => (100 * peak.totalMiB) / load.memoryMiB)));
+  const peakShare = (own) =>
+    short(Math.max(0, ...own.map(({ peak, load }) => (load.isUnlimited ? 0 : (100 * peak.totalMiB) / load.memoryMiB))));
   const rows = [
     ['', ...servers],
     ['loads', ...columns.map((own) => `${own.length}`)],

@@ -1,9 +1,10 @@
 // @ts-check
 /**
- * `node tests/e2e/turns/overloads.js [LOAD...] [--servers quorate,etcd,DIR] [--results FILE] [--times N] [--draw]`
+ * `node tests/e2e/turns/overloads.js [LOAD...] [--servers quorate,etcd,DIR] [--results FILE] [--times N] [--unlimited] [--draw]`
  *
  * Runs loads that exceed the memory limit on each server in turn. A load is a seed, a range of seeds such as `1-40`, the
- * name of a fixed load, or `fixed` for all of those. `--times` multiplies the clients. It needs Linux, Go and root.
+ * name of a fixed load, or `fixed` for all of those. `--times` multiplies the clients, and `--unlimited` lifts the
+ * memory limit. It needs Linux, Go and root.
  *
  * Each result is appended to the file at once. Without a load, nothing runs and the file is printed. `--draw` only
  * describes the loads. The exit code is 1 if `quorate` has an incident.
@@ -27,12 +28,13 @@ const { values: options, positionals } = parseArgs({
     servers: { type: 'string', default: 'quorate,etcd' },
     results: { type: 'string', default: join(root, 'tmp', 'overloads.jsonl') },
     times: { type: 'string', default: '1' },
+    unlimited: { type: 'boolean', default: false },
     draw: { type: 'boolean', default: false },
     'in-namespace': { type: 'boolean', default: false },
   },
 });
 const servers = options.servers.split(',');
-const loads = positionals.flatMap(namesOf).map(overloadOf).map(multiply);
+const loads = positionals.flatMap(namesOf).map(overloadOf).map(multiply).map(liftLimit);
 
 if (options.draw) for (const load of loads) console.log(describeOverload(load));
 else if (loads.length === 0) conclude(printResults());
@@ -61,6 +63,11 @@ function multiply(load) {
       : { ...crowd, callers: scale(crowd.callers), connections: scale(crowd.connections) },
   );
   return { ...load, name: `${load.name}*${times}`, crowds, ...(load.groups && { groups: scale(load.groups) }) };
+}
+
+/** @type {(load: Overload) => Overload} */
+function liftLimit(load) {
+  return options.unlimited ? { ...load, name: `${load.name}-unlimited`, isUnlimited: true } : load;
 }
 
 /** The kernel sizes a socket's buffers by its packets, so the loads get a network with the MTU of Ethernet. */

@@ -140,11 +140,15 @@ export class Http2Socket<S extends Stream> implements Flushable {
       // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
       // the bytes while encrypting them.
       if (wasIdle || this.socket.writableLength === 0) sender.output.written();
-      if (this.socket.writableLength > sender.limits.outputBytesMax / 2) this.#block(machine);
+      if (this.#isFull(machine)) this.#block(machine);
       else if (sender.queuedBytes > 0) sender.pump();
     } while (!sender.blocked && sender.output.pendingBytes > 0);
     if (machine.http2.finished && sender.output.pendingBytes === 0) this.#finish();
     machine.flushed?.(this.socket.writableLength);
+  }
+
+  #isFull({ http2 }: Http2Machine<S>): boolean {
+    return this.socket.writableLength > http2.sender.limits.outputBytesMax / 2;
   }
 
   #write(chunks: readonly Bytes[]): void {
@@ -181,8 +185,8 @@ export class Http2Socket<S extends Stream> implements Flushable {
 
   #unblock(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
-    // Control frames may have been written since. Their completion unblocks the connection.
-    if (this.socket.destroyed || this.socket.writableLength > 0) return;
+    // Control frames may have been written since. A busy client causes some in every turn, so a few must not count.
+    if (this.socket.destroyed || this.#isFull(machine)) return;
     sender.blocked = false;
     this.socket.resume();
     sender.pump();

@@ -20,9 +20,9 @@ import { Turn } from './turn.js';
 const hashOf = (bytes: Uint8Array) => createHash('sha1').update(bytes).digest('hex');
 
 /** Each look at the clock takes half a millisecond, so that a turn has time for a few chunks on any machine. */
-function slowClock(t: TestContext): void {
+function slowClock(t: TestContext, stepMs = 0.5): void {
   let nowMs = performance.now();
-  performance.now = () => (nowMs += 0.5);
+  performance.now = () => (nowMs += stepMs);
   t.after(() => Reflect.deleteProperty(performance, 'now'));
 }
 
@@ -81,7 +81,8 @@ for (const scheme of ['http', 'https'] as const)
     ok(mostAtOnce <= 40, `${mostAtOnce} requests in one turn`);
   });
 
-test('a fast reader over TLS does not keep the thread until it has a large response', async (t) => {
+/** Connects over TLS to a server whose one method streams 8 MiB. */
+async function startStreaming(t: TestContext) {
   const listener = listenerWith();
   const partBytes = 16_384;
   let sentBytes = 0;
@@ -101,10 +102,54 @@ test('a fast reader over TLS does not keep the thread until it has a large respo
   t.after(() => session.destroy());
   await once(session, 'connect');
   session.setLocalWindowSize(1 << 30);
+  const call = (path: string) =>
+    session
+      .request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' })
+      .on('error', () => {})
+      .end(new Uint8Array(5))
+      .resume();
+  return { call, sentBytes: () => sentBytes };
+}
+
+test('a fast reader over TLS does not keep the thread until it has a large response', async (t) => {
+  const { call, sentBytes } = await startStreaming(t);
   slowClock(t);
-  const stream = session.request({ ':method': 'POST', ':path': '/a/b', 'content-type': 'application/grpc' });
-  const mostAtOnce = await largestStep(() => sentBytes, once(stream.end(new Uint8Array(5)).resume(), 'end'));
-  ok(sentBytes === 8 << 20 && mostAtOnce < 512 << 10, `${mostAtOnce} bytes in one turn`);
+  const mostAtOnce = await largestStep(sentBytes, once(call('/a/b'), 'end'));
+  ok(sentBytes() === 8 << 20 && mostAtOnce < 512 << 10, `${mostAtOnce} bytes in one turn`);
+});
+
+test('on a busy server, a response over TLS goes on although its client is sent a frame in every turn', async (t) => {
+  const { call, sentBytes } = await startStreaming(t);
+  slowClock(t, 6);
+  call('/a/b');
+  const turns = 200;
+  for (let turn = 0; turn < turns; turn++) {
+    call('/no/such');
+    await new Promise(setImmediate);
+  }
+  ok(sentBytes() > turns * 4096, `${sentBytes()} bytes in ${turns} turns`);
+});
+
+test('a crowd of HTTPS readers gets its large responses a few pieces in each turn', async (t) => {
+  const [readers, bodyBytes, pieceBytes] = [60, 300_000, 8192];
+  const turn = new Turn();
+  const listener = listenerWith({ turn, handshakeTimeoutMs: 1e6 });
+  const large = buffered((_, respond) => respond({ status: 200, headers: {}, body: 'x'.repeat(bodyBytes) }));
+  const transit = new TransitBudget(() => 1 << 30);
+  for (let count = 0; count < 2048; count++) new Account(transit);
+  const limits = { ...http1Limits(1 << 20), headersTimeoutMs: 1e6 };
+  listener.serve({ grpc: setUp().server, http1: new Http1Server(large, limits, turn, transit) });
+  const port = Number(new URL(await open(listener, 'https', ofServer)).port);
+  const clients = Array.from({ length: readers }, () => secure(connect({ port, host: '127.0.0.1' })));
+  await Promise.all(clients.map((client) => once(client, 'secureConnect')));
+  slowClock(t, 2);
+  const responses = clients.map(async (client) => {
+    client.write('GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n');
+    equal((await client.toArray()).join('').split('\r\n\r\n')[1]?.length, bodyBytes);
+  });
+  const readBytes = () => clients.reduce((sum, { bytesRead }) => sum + bytesRead, 0);
+  const mostAtOnce = await largestStep(readBytes, Promise.all(responses));
+  ok(mostAtOnce < (readers / 2) * pieceBytes, `${mostAtOnce} bytes in one turn`);
 });
 
 test('a handshake that has started ends without waiting for the starts of a crowd', async (t) => {

@@ -19,6 +19,7 @@ import { defaultSendLimits } from '../../wire/http2/limits.js';
 import type { Writer } from '../../wire/proto/writer.js';
 import { Account, callBytes, transitSizes } from '../../wire/transit/budget.js';
 import type { CallMemory } from '../../wire/transit/call-memory.js';
+import type { PacedInput } from '../../wire/transit/paced-input.js';
 import { hasPeerClosed } from '../http2-socket.js';
 import { readPaced } from '../paced-socket.js';
 import { SocketLink } from '../socket-link.js';
@@ -63,6 +64,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
   readonly #deps: Http1Deps;
   readonly #memory: TurnMemory;
   readonly #output: Http1Output;
+  readonly #paced: PacedInput<Buffer> | undefined;
   #isRetired = false;
   #exchange: Http1Exchange | undefined;
   #phase: Phase = 'request';
@@ -98,7 +100,7 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     this.#output = new Http1Output(socket, this.#memory, limits, () => this.#onWritten());
     // A client may half-close after its request and still read the response.
     socket.allowHalfOpen = true;
-    readPaced(socket, deps.turn, this.account, (chunk) => this.#onData(chunk));
+    this.#paced = readPaced(socket, deps.turn, this.account, (chunk) => this.#onData(chunk));
     socket.on('end', () => {
       this.#onInputEnd();
       this.#cancelIfAbandoned();
@@ -278,9 +280,11 @@ export class Http1Connection implements Flushable, ExchangeConnection, Http1Clie
     exchange.completeIfReceived();
   }
 
-  /** Waits for the turn's end. TLS reports a write at once, so a fast reader would otherwise keep the thread to itself. */
+  /** A long response goes on in the connection's turn. Otherwise each turn would write a piece for every reader. */
   #onWritten(): void {
-    if (this.socket.writableLength === 0) this.#markDirty();
+    if (this.socket.writableLength > 0) return;
+    if (this.#paced === undefined || (this.#output.unsentBytes === 0 && !this.#wasFull)) this.#markDirty();
+    else this.#paced.drained(() => this.flush());
   }
 
   #onDrain(): void {

@@ -1,4 +1,4 @@
-// Proves: a named file always holds complete output, and pipes, devices and links stay what they are.
+// Proves: a named file always holds complete output, and pipes, devices and the targets of links stay as they are.
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -62,15 +62,33 @@ test('a name that cannot be a file is rejected', async () => {
   holds('old');
 });
 
-test('links are followed, even to a file that does not exist yet', posix, async () => {
+test('a link is replaced, and the older file that it leads to is kept', posix, async () => {
+  const { folder, path, holds } = setUp();
+  for (const [at, target] of [path, join(folder, 'missing'), join(folder, 'no', 'folder')].entries()) {
+    const link = `${folder}.latest${at}`;
+    fs.symlinkSync(target, link);
+    await save(link, 'new');
+    deepEqual([fs.lstatSync(link).isFile(), fs.readFileSync(link, 'utf8')], [true, 'new']);
+    holds('old');
+  }
+});
+
+test('the name of a descriptor leads to its file', { skip: process.platform !== 'linux' }, async () => {
+  const { path, holds } = setUp();
+  const descriptor = fs.openSync(path, 'w');
+  await save(`/dev/fd/${descriptor}`, 'new').finally(() => fs.closeSync(descriptor));
+  holds('new');
+});
+
+test('on request, links are followed, even to a file that does not exist yet', posix, async () => {
   const { folder, path, holds } = setUp();
   const [link, outer] = [`${folder}.link`, `${folder}.outer`];
   fs.symlinkSync(path, link);
   fs.symlinkSync(link.slice(home.length + 1), outer);
-  await save(outer, 'one');
+  await save(outer, 'one', { followLinks: true });
   holds('one');
   fs.rmSync(path);
-  await save(outer, 'two');
+  await save(outer, 'two', { followLinks: true });
   holds('two');
   ok(fs.lstatSync(link).isSymbolicLink() && fs.lstatSync(outer).isSymbolicLink());
 });

@@ -2,8 +2,8 @@
  * Writes a file that the user has named. Every tool writes its output through this module.
  *
  * A regular file is written in a scratch folder beside it, then synced and renamed. Overlapping commands therefore
- * share no temporary file, and the name always holds a complete file. A link is followed. A pipe or a device receives
- * the bytes as a stream, and is never replaced.
+ * share no temporary file, and the name always holds a complete file. A link to a file is replaced, because that file may
+ * be an older backup. A pipe or a device receives the bytes as a stream, also through a link, and is never replaced.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -26,6 +26,8 @@ export interface OutputFile {
 export interface OutputOptions {
   /** Fails instead of replacing a regular file. */
   readonly keepExisting?: boolean;
+  /** Replaces the file that a link leads to, and keeps the link. For a file that the program edits, such as its settings. */
+  readonly followLinks?: boolean;
 }
 
 /** The named path cannot be written. */
@@ -50,7 +52,7 @@ export async function writeOutput<T>(
 ): Promise<T> {
   checkOutput(path, options);
   if (isStream(path)) return writeStream(path, fill);
-  const target = followLinks(path);
+  const target = targetOf(path, options);
   const folder = dirname(target);
   const scratch = withPathInError(path, () => makeScratchFolder(folder));
   try {
@@ -104,7 +106,7 @@ function leadsTo(path: string, descriptor: number): boolean {
 }
 
 /** The folder for the working files of a command that writes to `path`. */
-export const workFolderOf = (path: string): string => (isStream(path) ? tmpdir() : dirname(followLinks(path)));
+export const workFolderOf = (path: string): string => (isStream(path) ? tmpdir() : dirname(targetOf(path, {})));
 
 /** Whether `path` exists, and is written in place. */
 export const isStream = (path: string): boolean => statOf(path)?.isFile() === false || isStandardOutput(path);
@@ -143,13 +145,23 @@ async function writeAll(descriptor: number, bytes: Uint8Array, offset?: number):
   }
 }
 
-/** Resolves links, even if the last one leads to a file that does not exist yet. `statOf` has ruled out a loop. */
-function followLinks(path: string): string {
+/** The name that the new file gets. */
+function targetOf(path: string, { followLinks = false }: OutputOptions): string {
+  const chain = linkChainOf(path);
+  // A name such as `/dev/fd/3` stands for a file that the shell has opened for this command.
+  const namesDescriptor = chain.some((link) => /^\/proc\/.*\/fd$/.test(dirname(link)));
+  return followLinks || namesDescriptor ? (chain.at(-1) ?? chain[0]) : chain[0];
+}
+
+/** `path`, and each name that it leads to, even if the last one does not exist yet. `statOf` has ruled out a loop. */
+function linkChainOf(path: string): [string, ...string[]] {
   const folder = withPathInError(path, () => fs.realpathSync.native(dirname(path)));
-  if (!fs.lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) return join(folder, basename(path));
-  const target = fs.readlinkSync(path);
+  const own = join(folder, basename(path));
+  if (!fs.lstatSync(own, { throwIfNoEntry: false })?.isSymbolicLink()) return [own];
+  const target = fs.readlinkSync(own);
   // `join` would remove a `..` without regard to the links before it.
-  return followLinks(isAbsolute(target) ? target : `${folder}${sep}${target}`);
+  const next = isAbsolute(target) ? target : `${folder}${sep}${target}`;
+  return [own, ...(fs.existsSync(dirname(next)) ? linkChainOf(next) : [next])];
 }
 
 /** Reports a failure under the name that the user gave, instead of a temporary one. */

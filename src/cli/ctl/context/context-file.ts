@@ -128,5 +128,5 @@ export async function writeContexts({ current, contexts }: Contexts): Promise<vo
   const path = contextsPath();
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   const text = `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`;
-  await writeOutput(path, (file) => file.write(Buffer.from(text)));
+  await writeOutput(path, (file) => file.write(Buffer.from(text)), { followLinks: true });
 }

@@ -3,7 +3,7 @@ import { errorText } from '../../base/error-text.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
 import type { Output } from '../command-tree.js';
-import { badArguments, exitCode, Failure } from './failure.js';
+import { badArguments, EmptyPassword, exitCode, Failure } from './failure.js';
 import { checkedPassword, readPasswordFile } from './passwords.js';
 import { promptPassword } from './prompt-password.js';
 import type { Session } from './session.js';
@@ -90,18 +90,30 @@ export async function identityOf(session: Session): Promise<Identity> {
   if (isPassed('password') && isPassed('password-file'))
     throw badArguments('pass either --password or --password-file');
   if (authToken !== '') return { authToken };
-  if (user === '') return {};
+  if (user === '') {
+    // An unset shell variable must not turn the command into one of the certificate's user. With a context, an
+    // empty flag is the way to drop the context's user.
+    const emptied = ['user', 'auth-jwt-token'].find((flag) => session.line.given.has(flag));
+    if (emptied !== undefined && session.text('cert') !== '' && session.text('context') === '')
+      throw badArguments(`--${emptied} is empty: to act as the certificate's user, leave it out`);
+    return {};
+  }
   const passwordFile = session.text('password-file');
   if (passwordFile !== '') return { user, password: readPasswordFile(session, passwordFile) };
   return userAndPassword(session, user, session.text('password'), 'Password: ');
 }
 
-/** Parses `name:password`, and prompts for the password if it is missing. */
-export async function userAndPassword(session: Session, user: string, password: string, prompt: string) {
-  if (password !== '') return { user, password: checkedPassword(session, password) };
-  const colon = user.indexOf(':');
-  if (colon < 0) return { user, password: await promptPassword(promptOutputOf(session), prompt) };
-  return { user: user.slice(0, colon), password: checkedPassword(session, user.slice(colon + 1)) };
+/** Parses `name:password`, and prompts for the password if it is missing. Throws if either part is empty. */
+export async function userAndPassword(session: Session, word: string, given: string, prompt: string) {
+  const colon = given === '' ? word.indexOf(':') : -1;
+  const user = colon < 0 ? word : word.slice(0, colon);
+  if (user === '') throw badArguments('the user name is empty');
+  const password =
+    given === '' && colon < 0
+      ? await promptPassword(promptOutputOf(session), prompt)
+      : checkedPassword(session, given || word.slice(colon + 1));
+  if (password === '') throw new EmptyPassword(user);
+  return { user, password };
 }
 
 /**

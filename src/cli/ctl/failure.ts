@@ -1,5 +1,6 @@
 /** The errors and exit codes of commands, which match etcdctl's. */
 import { errorText } from '../../base/error-text.js';
+import { visibleText } from '../../base/text/visible-text.js';
 import { EtcdError } from '../../client/errors.js';
 import { LeaseEndedError } from '../../client/lease/lease.js';
 import { LockEndedError } from '../../client/lock/lock-ended-error.js';
@@ -27,6 +28,13 @@ export class Failure extends Error {
     readonly exitCode: number,
   ) {
     super(text);
+  }
+}
+
+/** A login with an empty password would be dropped, and the command would run as the certificate's user. */
+export class EmptyPassword extends Failure {
+  constructor(user: string) {
+    super(`the password of user ${visibleText(user)} is empty`, exitCode.badArguments);
   }
 }
 

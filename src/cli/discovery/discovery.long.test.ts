@@ -61,6 +61,7 @@ test('flags for a shell, and what is refused', async () => {
   const { out } = await run('new', ...access);
   match(out, / --discovery-dial-timeout=9s --discovery-user=it '--discovery-password=isn'\\''t'\n$/);
   deepEqual(await run('new', '--size=0'), { code: 1, out: '', err: 'Error: invalid cluster size 0\n' });
+  match((await run('new', access[0] ?? '', '--user=it:')).err, /must not be empty/);
   equal((await run('status')).err, 'Error: discovery status takes one argument: the token\n');
   match(
     (await run('new', '--endpoints=127.0.0.1:1')).err,

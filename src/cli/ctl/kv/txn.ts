@@ -13,7 +13,7 @@ import {
 import { readFlags } from '../../command-flags.js';
 import { type Command, flagsOf, type Output } from '../../command-tree.js';
 import { bool } from '../../flags.js';
-import { badArguments, invalidInput, withNote } from '../failure.js';
+import { badArguments, EmptyPassword, invalidInput, withNote } from '../failure.js';
 import { field, headerFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageJson } from '../message-json.js';
@@ -69,7 +69,10 @@ const transactionStart = /^\s*($|\w+\s*\((\s*["']|.*\)\s*[=!<>]))/;
  * so a line of the transaction in its place would be dropped, and another transaction would run.
  */
 async function readPasswordFirst(session: Session): Promise<void> {
-  const { password = '' } = await session.identity();
+  const { password = '' } = await session.identity().catch((cause: unknown) => {
+    if (cause instanceof EmptyPassword && hasReadInput()) return { password: '' };
+    throw cause;
+  });
   if (hasReadInput() && transactionStart.test(password))
     throw invalidInput(
       'the first line is empty or looks like a condition, but the password must come before the transaction: add it, or pass --password-file',

@@ -115,6 +115,8 @@ async function openTarget(session: Session, endpoint: string): Promise<Omit<Conn
   const isPlaintext = session.isOn('dest-insecure-transport') && (cert ?? key ?? ca) === undefined;
   if (user === undefined && session.text('dest-password') !== '')
     throw badArguments('--dest-password needs --dest-user');
+  if (user === undefined && cert !== undefined && session.isGiven('dest-user'))
+    throw badArguments("--dest-user is empty: to act as the certificate's user, leave it out");
   const tlsFlags = ['dest-cacert', 'dest-cert', 'dest-key'].filter(file);
   if (!session.isOn('dest-insecure-transport')) tlsFlags.push('dest-insecure-transport=false');
   const warning = unusedTlsWarning([endpoint], tlsFlags);

@@ -41,6 +41,9 @@ export class RegistryClient implements JoinableRegistry {
 
   /** Throws if the options are invalid. All methods reject if the cluster is unreachable or returns an error. */
   constructor(token: string, access: RegistryAccess, log: Logger) {
+    // The channel would drop the user, and act as that of the certificate.
+    if (!access.authToken && !access.user !== !access.password)
+      throw new RegistryError('the user and the password for discovery must be given together, and must not be empty');
     this.keys = registryKeys(token);
     this.#channel = new Channel({ ...access, log });
     this.#dialTimeoutMs = access.dialTimeoutMs ?? channelDefaults.dialTimeoutMs;

@@ -16,6 +16,8 @@ test('times have a zone, or are local', () => {
     '@1772375400.0',
     '91 days 9h 30 minutes ago',
     '-2193h30m',
+    '2193h30m',
+    '91 days 570 minutes',
     '2026-03-01T16:30:00,000123+02:00',
     '2026-03-01 09:30:00 -0500',
   ])
@@ -26,7 +28,8 @@ test('times have a zone, or are local', () => {
     '',
     '5',
     '20260301',
-    '10m',
+    '10M',
+    '10 m 5',
     '-10',
     '-1M',
     'ago',

@@ -18,7 +18,8 @@ const units: readonly (readonly [RegExp, number])[] = [
 /** How far in the future a time may be, to allow for clock skew. */
 const futureMsMax = 60_000;
 
-export const isRelativeTime = (value: string): boolean => /^-| ago$|^now$/i.test(value.trim());
+export const isRelativeTime = (value: string): boolean =>
+  /^-| ago$|^now$/i.test(value.trim()) || parseAgoMs(value.trim()) >= 0;
 
 /** Returns a note that a time without a zone was read as local time, or an empty string if that makes no difference. */
 export function localTimeNote(value = ''): string {
@@ -45,7 +46,7 @@ export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
   return parsed(Math.round(time.value));
 }
 
-/** Parses a relative time such as `10m ago`. Returns NaN if it is invalid. */
+/** Parses a relative time such as `10m ago` or `10m`. Returns NaN if it is invalid. */
 function parseAgoMs(value: string): number {
   if (/^now$/i.test(value)) return 0;
   const parts = value.replace(/^-| ago$/i, '').split(/(?<=[a-z]) *(?=\d)/i);

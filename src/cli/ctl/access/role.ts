@@ -3,6 +3,7 @@
 import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import { quote } from '../../../base/text/go-text.js';
+import { shellWord } from '../../../base/text/shell-word.js';
 import type { Span } from '../../../client/kv/keys.js';
 import { type AuthRoleGetResponse, authService, type Permission, PermissionType } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
@@ -107,6 +108,11 @@ const grantCommand: Command = {
     limitArguments('role grant-permission', session.args, 4);
     const perm = { permType: permissionType(type), ...permittedRange(session, keys) };
     await callAndConfirm(session, authService.roleGrantPermission, { name, perm }, `Role ${name} updated`);
+    const starred = keys.find((key) => key.includes('*'));
+    if (starred !== undefined)
+      session.output.err(
+        `Warning: * is no wildcard here, so the permission is for keys with a * in their name. For all keys that begin alike, grant ${shellWord(starred.slice(0, starred.indexOf('*')))} with --prefix.\n`,
+      );
   }),
 };
 

@@ -46,7 +46,11 @@ export async function surplusOf(route: Route, revision: number): Promise<Set<str
 }
 
 /** Returns those of the source's pairs that the destination lacks, or has with another value or a lease. */
-export async function missingPairs(route: Route, pairs: readonly KeyValue[]): Promise<KeyValue[]> {
+export async function missingPairs(
+  route: Route,
+  pairs: readonly KeyValue[],
+  onLeased: (key: Bytes) => void,
+): Promise<KeyValue[]> {
   const [first, last] = [pairs[0], pairs.at(-1)];
   if (first === undefined || last === undefined) return [];
   const missing = new Map(pairs.map((pair) => [nameOf(pair.key), pair]));
@@ -57,6 +61,7 @@ export async function missingPairs(route: Route, pairs: readonly KeyValue[]): Pr
       for (const { key, value, lease } of kvs) {
         const name = nameOf(sourceKey(route, key));
         const wanted = missing.get(name)?.value;
+        if (wanted !== undefined && lease !== 0n) onLeased(key);
         if (wanted !== undefined && lease === 0n && equalBytes(wanted, value)) missing.delete(name);
       }
   } catch (cause) {
@@ -66,13 +71,30 @@ export async function missingPairs(route: Route, pairs: readonly KeyValue[]): Pr
 }
 
 /**
- * Whether a surplus key may be the copy of a key that the source has deleted. A complete history shows this. Once it is
- * compacted, any key that the destination shares with the source suggests an earlier mirror. If the
- * destination may not be read, it may have any key.
+ * Whether a surplus key may be the copy of a key that the source has deleted. Only a complete history can rule that out.
+ * If the destination may not be read, it may have any key.
  */
-export async function mayHoldDeleted(watcher: Caller, route: Route, surplus: Surplus, revision: number) {
-  const found = await findDeletion(watcher, route.source, surplus, revision);
-  return found === 'deleted' || (found === 'unknown' && (surplus === undefined || (await holdsCopies(route))));
+export async function mayHoldDeleted(watcher: Caller, { source }: Route, surplus: Surplus, revision: number) {
+  const mayRequestProgress = await reportsExactProgress(source);
+  const watch = new ResponseWatch(watcher, { ...rangeOf(source), startRevision: 1 });
+  const progress = setInterval(() => mayRequestProgress && watch.requestProgress(), progressIntervalMs);
+  const silence = setTimeout(() => watch.close(), historyTimeoutMs);
+  try {
+    for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
+      const { events, header, compactRevision } = response;
+      silence.refresh();
+      if (compactRevision > 0) return true;
+      if (response.canceled) throw cancellationOf(response);
+      if (events.some(({ type, kv }) => type === EventEventType.DELETE && kv && (surplus?.has(nameOf(kv.key)) ?? true)))
+        return true;
+      if ((events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0) >= revision) return false;
+    }
+    return true;
+  } finally {
+    clearInterval(progress);
+    clearTimeout(silence);
+    watch.close();
+  }
 }
 
 /** Whether the range has a key that has not changed since before `revision`. */
@@ -91,45 +113,6 @@ export async function reportsExactProgress(source: Side): Promise<boolean> {
 export async function spareEntriesOf(side: Side): Promise<number | undefined> {
   const status = await statusOf(side);
   return status?.header && status.raftIndex ? Number(status.raftIndex) - status.header.revision : undefined;
-}
-
-/** Whether the destination has any of the source's keys with the same value. */
-async function holdsCopies(route: Route): Promise<boolean> {
-  for await (const { kvs } of pagesOf(route.source.cluster, rangeOf(route.source), {}))
-    if ((await missingPairs(route, kvs)).length < kvs.length) return true;
-  return false;
-}
-
-/** Searches the source's history, up to `revision`, for a deletion of one of the named keys, or else of any key. */
-async function findDeletion(watcher: Caller, source: Side, names: Surplus, revision: number) {
-  const mayRequestProgress = await reportsExactProgress(source);
-  const open = (startRevision: number) => new ResponseWatch(watcher, { ...rangeOf(source), startRevision });
-  let watch = open(1);
-  let isCompacted = false;
-  const progress = setInterval(() => mayRequestProgress && watch.requestProgress(), progressIntervalMs);
-  const silence = setTimeout(() => watch.close(), historyTimeoutMs);
-  try {
-    for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
-      const { events, header, compactRevision } = response;
-      silence.refresh();
-      if (compactRevision > 0) {
-        isCompacted = true;
-        watch.close();
-        watch = open(compactRevision);
-        continue;
-      }
-      if (response.canceled) throw cancellationOf(response);
-      if (events.some(({ type, kv }) => type === EventEventType.DELETE && kv && (names?.has(nameOf(kv.key)) ?? true)))
-        return 'deleted';
-      if ((events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0) >= revision)
-        return isCompacted ? 'unknown' : 'neverDeleted';
-    }
-    return 'unknown';
-  } finally {
-    clearInterval(progress);
-    clearTimeout(silence);
-    watch.close();
-  }
 }
 
 /** Whether a restore has undone one of the mirror's last writes, even if the destination has since reused its revision. */

@@ -6,8 +6,8 @@
  *
  * 1. A start writes only the source's current values. Only a new `--rev` replays older ones.
  * 2. It deletes a surplus key only if the source has deleted that key since the checkpoint.
- * 3. It keeps the other surplus keys only if a valid checkpoint shows that they are the destination's own, if nothing
- *    suggests an earlier mirror, or if the user says so. Otherwise it fails before it writes.
+ * 3. It keeps the other surplus keys only if a valid checkpoint shows that they are the destination's own, if the
+ *    source's history shows that it never had them, or if the user says so. Otherwise it fails before it writes.
  */
 import type { KeyDigest } from './key-digest.js';
 
@@ -65,7 +65,7 @@ export interface StartState {
   readonly lacksOlderKeys: boolean;
   /** The names that the surplus keys would have at the source, or undefined if the user may not read the destination. */
   readonly surplus: ReadonlySet<string> | undefined;
-  /** Whether there are signs that an earlier mirror has left a surplus key. Only needed without a checkpoint. */
+  /** Whether an earlier mirror may have left a surplus key. Only needed without a checkpoint. */
   readonly looksMirrored: boolean;
   /** The value of `--rev`, or 0. */
   readonly firstRevision: number;

@@ -33,7 +33,7 @@ export const sharedIdAdvice =
   'If another source with the same cluster ID is mirrored there, give each one its own --dest-prefix.';
 
 const failureTexts: Readonly<Record<StartFailure, string>> = {
-  noCheckpoint: 'the destination seems to have been mirrored before, but there is no checkpoint',
+  noCheckpoint: 'the destination may have been mirrored before, but there is no checkpoint',
   compacted: "the source has compacted the checkpoint's revision",
   otherSource: 'the checkpoint is that of another source, or the source has been restored',
   sourceRestored: "the source's history does not match the checkpoint, as after a restore",

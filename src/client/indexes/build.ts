@@ -4,6 +4,8 @@
  * A record's entries are put only if the record is unchanged. If it has changed, its writer has put them. Every step
  * can be repeated, so several processes can build at once, and a build that fails can start over. Under a rate
  * limit, a build slows down, because starting over would never get further.
+ *
+ * A tool's writes put no entries, but delete the build token. The build then sets no mark, and the next call builds again.
  */
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
@@ -79,6 +81,10 @@ const obstaclesPerIndexMax = 2;
 export async function addEntries<Read>(unpaced: Entries<Read>, remaining: Remaining): Promise<Obstacle[]> {
   const entries = unpaced.paced();
   const { layout } = entries;
+  const token = entries.at('');
+  const begin = entries.txn([token.version.equals(0)]).then(token.put(''));
+  // The revision is that of this put, or one at which the token existed.
+  const { revision } = await begin.commit(remaining());
   const obstacles = new Map([...layout.indexes.keys()].map((index) => [index, [] as Obstacle[]]));
   const ifUnchanged = (record: Pair<Read>) => {
     const terms = [...obstacles].flatMap(([index, known]) => {
@@ -94,7 +100,8 @@ export async function addEntries<Read>(unpaced: Entries<Read>, remaining: Remain
   for await (const records of groupsOf(entries.parts.caller, layout.records, '', remaining))
     for (const chunk of chunksOf(records.flatMap(ifUnchanged))) await commitAll(entries, chunk, remaining);
   const markers = [...obstacles].flatMap(([index, known]) => (known.length === 0 ? [entries.at(index).put('')] : []));
-  await commitAll(entries, markers, remaining);
+  const hasSurvived = [token.version.greaterThan(0), token.createRevision.lessThan(revision + 1)];
+  for (const marker of markers) await entries.txn(hasSurvived).then(marker, token.put('')).commit(remaining());
   return [...obstacles.values()].flat();
 }
 

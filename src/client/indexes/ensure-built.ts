@@ -36,10 +36,15 @@ export async function ensureBuilt<Read>(
   deadline: Deadline,
   replacing?: Uint8Array,
 ): Promise<void> {
-  const unbuilt = await unbuiltOf(entries, names, deadline.remaining);
-  if (unbuilt.length > 0) await deadline.excluding((remaining) => build(entries, unbuilt, remaining, replacing));
+  // A build that began before this call may have missed a tool's writes. A second one cannot have begun before it.
+  for (let builds = 0; builds < 2; builds++) {
+    const unbuilt = await unbuiltOf(entries, names, deadline.remaining);
+    if (unbuilt.length === 0) return;
+    if (await deadline.excluding((remaining) => build(entries, unbuilt, remaining, replacing))) return;
+  }
 }
 
+/** Resolves to false if it has joined a build that was running. */
 async function build<Read>(
   entries: Entries<Read>,
   unbuilt: readonly string[],
@@ -62,6 +67,7 @@ async function build<Read>(
     else obstacles.set(id, found);
     return found;
   };
+  const isOwn = !builds.has(id);
   const running = builds.get(id) ?? start().finally(() => builds.delete(id));
   builds.set(id, running);
   const { timeoutMs: leftMs } = remaining();
@@ -72,6 +78,7 @@ async function build<Read>(
   });
   const obstacle = found.find(matters);
   if (obstacle !== undefined) throw obstacle.error;
+  return isOwn;
 }
 
 async function throwIfRemains<Read>(entries: Entries<Read>, { index, key }: Obstacle, remaining: Remaining) {

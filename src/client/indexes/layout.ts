@@ -1,15 +1,11 @@
 /**
- * The keys of a collection's indexes. For the collection `users/`, they are:
- *
- *     users#index/email                        exists once the index is built
- *     users#index/email/"ada@example.com"/ada  an entry: an empty value, with the lease of the record `ada`
- *
- * They lie outside the collection's prefix, because a record may have any key. Each entry belongs to one record, even
- * in a unique index, so removing a record's entries never affects another record.
+ * Maps a collection's records to the keys of its indexes, which `base/keys/index-keys.ts` describes. Each entry belongs
+ * to one record, even in a unique index, so removing a record's entries never affects another record.
  */
 import { createHash } from 'node:crypto';
 import { inspect } from 'node:util';
 import { type Bytes, concatBytes, utf8 } from '../../base/bytes.js';
+import { indexInfix, indexPrefixOf } from '../../base/keys/index-keys.js';
 import { bytesCodec } from '../kv/codec.js';
 import type { Pair } from '../kv/pair.js';
 import { Space } from '../kv/space.js';
@@ -43,7 +39,6 @@ export type StoredTerms = { readonly terms: Term[] } | { readonly terms?: undefi
 /** A write deletes this many entries and puts as many, and etcd allows 128 operations in a transaction. */
 export const termsMax = 60;
 const valueLengthMax = 256;
-const suffix = '#index';
 /** Matches the name of an index and a value. Only a quoted value can contain a slash. */
 const entryPrefix = /^[^/]*\/(?:"(?:[^"\\]|\\.)*"|[^/]*)\//s;
 
@@ -53,10 +48,10 @@ export class IndexLayout<Read> {
   readonly indexes: ReadonlyMap<string, Index<Read>>;
 
   constructor(records: Space<never, Read>, indexes: Readonly<Record<string, Index<Read>>>) {
-    const [stem, last] = [records.within.subarray(0, -1), records.within.subarray(-1)];
-    if (last[0] === suffix.charCodeAt(0)) throw new TypeError("the prefix of an indexed collection cannot end in '#'");
+    if (records.within.at(-1) === indexInfix.charCodeAt(0))
+      throw new TypeError("the prefix of an indexed collection cannot end in '#'");
     this.records = records;
-    this.space = new Space(concatBytes([stem, utf8(suffix), last]), bytesCodec);
+    this.space = new Space(indexPrefixOf(records.within), bytesCodec);
     this.indexes = new Map(Object.entries(indexes));
     if (this.indexes.size > termsMax) throw new RangeError(`a collection can have at most ${termsMax} indexes`);
     for (const [name, index] of this.indexes) checkIndex(name, index);

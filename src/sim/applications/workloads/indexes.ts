@@ -148,9 +148,9 @@ function checkHistory(run: Applications): void {
     });
     const keys = keysAt(run, 'users#index/', revision);
     const entries = keys.filter(({ key }) => key.includes('"')).map(({ key, lease }) => `${key} ${lease}`);
-    const isBuilt = entries.length < keys.length;
+    const isBuilt = (entry: string) => keys.some(({ key }) => !key.endsWith('/') && entry.startsWith(`${key}/`));
     const wrong = entries.find((entry) => !expected.includes(entry));
-    const missing = isBuilt ? expected.find((entry) => !entries.includes(entry)) : undefined;
+    const missing = expected.find((entry) => isBuilt(entry) && !entries.includes(entry));
     return (wrong ?? missing) !== undefined && `revision ${revision} ${wrong ? `has ${wrong}` : `lacks ${missing}`}`;
   };
   run.eventually('uniqueIndex', firstProblem(duplicateAt));

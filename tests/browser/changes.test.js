@@ -358,7 +358,7 @@ onPage('a folder is deleted as its preview showed it', async ({ page, open, pres
   deepEqual([await countIn('doomed'), await client.get('doomedness')], [0, '']);
 });
 
-onPage('a deletion warns of locks, and is not offered again after a conflict', async (given) => {
+onPage('a deletion spares locks, and is not offered again after a conflict', async (given) => {
   const { dialog, button, open, press, sees } = given;
   await client.put('raced', 'a');
   await open('keys', 'raced');
@@ -374,6 +374,61 @@ onPage('a deletion warns of locks, and is not offered again after a conflict', a
   await type(dialog.getByLabel('Folder'), 'held');
   await press('Preview');
   await sees('Some keys belong to locks or elections: held/jobs.');
+  equal(await button('Delete 1 key').count(), 0);
+});
+
+onPage('a copy names the key that loses its lease, and an export of empty values comes back', async (given) => {
+  const { dialog, open, press, sees, listed } = given;
+  await client.put('c/src', 'x');
+  await putLeased('c/dst', 'y', await grant());
+  await open('keys', 'c/src');
+  await press('Copy or rename…');
+  await type(dialog.getByLabel('Destination'), 'c/dst');
+  await press('Preview');
+  await sees('Keys that lose their lease, and no longer expire: 1.');
+  equal((await listed())[0], 'overwrites c/dst, and removes its lease');
+  await press('Cancel');
+  await press('Import…');
+  await dialog.getByLabel('File').setInputFiles(fileOf([{ key: 'c/empty', value: '' }]));
+  await press('Preview');
+  await press('Import');
+  await sees('Imported 1 of 1 keys.');
+});
+
+onPage('an import, a copy and a save invalidate the index of a collection', async (given) => {
+  const { dialog, editor, button, open, press, sees } = given;
+  const invalidates = async (write) => {
+    await client.put('people#index/email', '');
+    await write();
+    equal(await client.get('people#index/email'), undefined);
+  };
+  await open('keys');
+  await invalidates(async () => {
+    await press('Import…');
+    await dialog.getByLabel('File').setInputFiles(fileOf([{ key: 'people/ada', value: '{"email":"a"}' }]));
+    await press('Preview');
+    await sees('Clients will rebuild the indexes of people/.');
+    await press('Import');
+    await sees('Imported 1 of 1 keys.');
+    await press('Close');
+  });
+  await open('keys', 'people/ada');
+  await invalidates(async () => {
+    await press('Copy or rename…');
+    await type(dialog.getByLabel('Destination'), 'people/bob');
+    await press('Preview');
+    await sees('Clients will rebuild the indexes of people/.');
+    await button('Copy', dialog).last().click();
+    await sees('Keys done: 1.');
+    await press('Close');
+  });
+  await invalidates(async () => {
+    await press('Edit');
+    await type(editor, '{"email":"b"}');
+    await press('Save');
+    await editor.waitFor({ state: 'detached' });
+    equal(await client.get('people/ada'), '{"email":"b"}');
+  });
 });
 
 onPage('an empty TTL changes nothing, and a key leaves its lease by a button of its own', async (given) => {

@@ -31,8 +31,16 @@ export function messageIn<T>(table: Table<T>, json: Json): T {
 
 const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 
-/** Enum values, which the gateway sends by name. */
-const enums: Readonly<Record<string, number>> = { WRITE: 1, READWRITE: 2, DELETE: 1, NOSPACE: 1, CORRUPT: 2 };
+/** Enum values, which the gateway writes by name. */
+const enums: Readonly<Record<string, number>> = {
+  WRITE: 1,
+  READWRITE: 2,
+  DELETE: 1,
+  NOSPACE: 1,
+  CORRUPT: 2,
+  MOD: 2,
+  LESS: 2,
+};
 
 function valueIn(kind: FieldKind, value: unknown): unknown {
   switch (kind) {

@@ -1083,6 +1083,16 @@ export const chinese = {
   '{n} had the same value.': '{n} 个键的值相同。',
   'A response was lost, so {n} more may have been imported.': '有响应丢失，另有 {n} 个键可能已导入。',
   'overwrites {key}': '覆盖 {key}',
+  "overwrites {key}, which gets its source's lease": '覆盖 {key}，该键将改用源键的租约',
+  'Keys with a lease, whose owners may still use them: {n}.': '带有租约、其所有者可能仍在使用的键：{n}。',
+  'Keys to skip, because they belong to a lock or an index: {n}.': '因属于锁或索引而将跳过的键：{n}。',
+  'Skipped {n} of locks or indexes.': '已跳过 {n} 个属于锁或索引的键。',
+  'Stop their clients, or release them under Leases and locks.': '请先停止它们的客户端，或在租约与锁的页面释放它们。',
+  'This bypasses an index, so you need write permission for {names}.': '此操作会绕过索引，因此需要 {names} 的写权限。',
+  'Clients will rebuild the indexes of {names}. Unique values are not checked.':
+    '客户端将重建 {names} 的索引。不会检查值的唯一性。',
+  'You may not read whether {names} has an index. If it has, do not go on.':
+    '你无权查看 {names} 是否有索引。如果有，请不要继续。',
   'overwrites {key}, and removes its lease': '覆盖 {key}，并移除其租约',
   'Keys done: {n} of {all}.': '已完成的键：{n}，共 {all}。',
   'There are no keys.': '没有键。',
@@ -1133,7 +1143,7 @@ export const chinese = {
   'all keys with this prefix': '带此前缀的所有键',
   'Copy or rename keys': '复制或重命名键',
   'Copy or rename…': '复制或重命名…',
-  'Keys keep their leases, but not their history. Stop the clients that write to them first.':
+  'Keys take their leases with them, but not their history. Stop the clients that write to them first.':
     '键会保留租约，但不保留历史。请先停止写入这些键的客户端。',
   Preview: '预览',
   Action: '操作',

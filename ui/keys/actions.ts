@@ -11,7 +11,14 @@ import { KeyWriter, type WriteResult } from './key-writer';
 import { showNewest } from './open-key';
 import { isDeletion, type Version } from './store';
 
-export function deleteDialog({ key, revision }: Version, onGone: () => void): Confirmation {
+const requireNoLock = async (now: Version): Promise<void> => {
+  if (now.lease === '0') return;
+  const { locksAmong, requireNoLocks } = await import('./protected-keys');
+  requireNoLocks(locksAmong([now]));
+};
+
+export function deleteDialog(now: Version, onGone: () => void): Confirmation {
+  const { key, revision } = now;
   const [name, writer] = [shownKey(key), new KeyWriter()];
   return {
     title: t('Delete {name}?', { name }),
@@ -22,6 +29,7 @@ export function deleteDialog({ key, revision }: Version, onGone: () => void): Co
     label: t('Delete key'),
     isDanger: true,
     async run() {
+      await requireNoLock(now);
       const done = await writer.remove(key, revision);
       return done.ok ? onGone() : t('The key was modified by someone else. It was not deleted.');
     },
@@ -59,6 +67,7 @@ export function ttlDialog(now: Version): Confirmation {
     label: t('Set TTL'),
     fields: [{ name: 'seconds', label: t('Seconds from now') }],
     async run(form) {
+      await requireNoLock(now);
       const TTL = secondsIn(form);
       if (!/^[1-9]\d*$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: `"${TTL}"` }));
       const { ID } = await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
@@ -76,7 +85,10 @@ export function permanentDialog(now: Version): Confirmation {
     consequence: leaving(now),
     command: shellCommand('quoratectl put --ignore-value', now.key),
     label: t('Make permanent'),
-    run: async () => show(await writer.attach(now, '0')),
+    async run() {
+      await requireNoLock(now);
+      return show(await writer.attach(now, '0'));
+    },
   };
 }
 

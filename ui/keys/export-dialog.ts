@@ -6,7 +6,6 @@ import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { download } from '../components/download';
 import { whole } from '../components/format';
-import { pairLine } from './key-file';
 import { rangeOf } from './store';
 
 export function exportDialog(folder: string, revision: number): Confirmation {
@@ -21,6 +20,7 @@ export function exportDialog(folder: string, revision: number): Confirmation {
     label: t('Export'),
     fields: [{ name: 'prefix', label: t('Key prefix'), value: folder, isOptional: true }],
     async run(form, { stopped, setProgress }) {
+      const { pairLine } = await import('./key-file');
       const parts: Blob[] = [];
       let [keys, leased] = [0, 0];
       for await (const page of rangeOf(typedKey(textIn(form, 'prefix')), revision)) {

@@ -1,6 +1,7 @@
 /** Decides what an import writes. Each put is conditional on the state of its key that the plan has seen. */
 import { equalBytes } from '../../src/base/bytes';
-import { batchesOf, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
+import { protectionOf } from '../../src/cli/ctl/bulk/protection';
+import { batchesOf, omissionOf, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
 import type { KeyValue } from '../../src/gen/api';
 import { binaryStringOf } from '../api/bytes';
 
@@ -15,6 +16,8 @@ export interface ImportPlan {
   readonly puts: readonly PlannedPut[];
   /** The number of pairs that are skipped because they had a lease. */
   readonly leased: number;
+  /** The number of pairs that are skipped because they belong to an index, or would replace the key of a lock. */
+  readonly omitted: number;
   /** The number of pairs that are skipped because they are stored already. */
   readonly same: number;
 }
@@ -24,22 +27,28 @@ export type LookUp = (
 ) => Promise<readonly (Pick<KeyValue, 'value' | 'modRevision' | 'lease'> | undefined)[]>;
 
 export function planToKeep(pairs: readonly ParsedPair[]): ImportPlan {
-  const puts = pairs.filter(({ hasLease }) => !hasLease).map((pair) => ({ ...pair, revision: 0, losesLease: false }));
-  return { keepsExisting: true, puts, leased: pairs.length - puts.length, same: 0 };
+  const puts = pairs
+    .filter((pair) => !omissionOf(pair, false))
+    .map((pair) => ({ ...pair, revision: 0, losesLease: false }));
+  const omitted = pairs.filter((pair) => omissionOf(pair, false) === 'index').length;
+  return { keepsExisting: true, puts, leased: pairs.length - puts.length - omitted, omitted, same: 0 };
 }
 
 export async function planToOverwrite(pairs: readonly ParsedPair[], lookUp: LookUp): Promise<ImportPlan> {
-  const { puts: wanted, leased } = planToKeep(pairs);
+  const { puts: wanted, leased, omitted } = planToKeep(pairs);
   // If the file has a key twice, its last value wins.
   const unique = new Map(wanted.map((pair) => [binaryStringOf(pair.key), pair]));
   const puts: PlannedPut[] = [];
+  let locks = 0;
   for await (const batch of batchesOf(unique.values())) {
     const stored = await lookUp(batch.map(({ key }) => key));
     for (const [at, { key, value }] of batch.entries()) {
       const old = stored[at];
       if (old?.lease === 0n && equalBytes(old.value, value)) continue;
-      puts.push({ key, value, revision: old?.modRevision ?? 0, losesLease: old !== undefined && old.lease !== 0n });
+      if (protectionOf(old && { ...old, key }) === 'lock') locks++;
+      else
+        puts.push({ key, value, revision: old?.modRevision ?? 0, losesLease: old !== undefined && old.lease !== 0n });
     }
   }
-  return { keepsExisting: false, puts, leased, same: unique.size - puts.length };
+  return { keepsExisting: false, puts, leased, omitted: omitted + locks, same: unique.size - puts.length - locks };
 }

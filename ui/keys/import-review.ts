@@ -1,6 +1,9 @@
 /** Shows what an import would write, before it does. It is loaded on first use. */
+import { IndexGuard } from '../../src/cli/ctl/bulk/index-guard';
+import { lookUp, runSteps } from '../../src/cli/ctl/bulk/txn-steps';
 import { PairReader } from '../../src/cli/ctl/data/pair-file';
-import { lookUp, runSteps } from '../../src/cli/ctl/data/relocation';
+import type { Caller } from '../../src/client/caller';
+import { kvService } from '../../src/gen/api';
 import { shownKey } from '../api/bytes';
 import { callGateway } from '../api/gateway-call';
 import { t } from '../app/texts';
@@ -9,6 +12,7 @@ import { whole } from '../components/format';
 import { refresh } from './entries';
 import { Import } from './import';
 import { type ImportPlan, type LookUp, planToKeep, planToOverwrite } from './import-plan';
+import { indexWarning } from './index-review';
 import { pairsIn } from './key-file';
 import { txnSender } from './txn-sender';
 
@@ -16,7 +20,7 @@ export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running
   const reader = new PairReader();
   const pairs = pairsIn(file, reader);
   if (pairs.length === 0) throw new Error(t('The file has no keys.'));
-  if (pairs.every(({ value }) => value.length === 0))
+  if (reader.lacksValues)
     throw new Error(t('The file has no values. To store empty values, use "quoratectl import --allow-empty-values".'));
   let read = 0;
   const readKeys: LookUp = (keys) => {
@@ -25,15 +29,19 @@ export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running
     return runSteps(lookUp(keys), txnSender(running.stopped));
   };
   const plan = keepsExisting ? planToKeep(pairs) : await planToOverwrite(pairs, readKeys);
+  const review = describe(plan, reader.isCutShort);
+  const changes = plan.puts.map(({ key, value }) => ({ key, put: { value } }));
+  const gateway: Pick<Caller, 'call'> = { call: (method, request) => callGateway(method, request) };
+  const caller = new IndexGuard((txn) => gateway.call(kvService.txn, txn)).around(gateway);
   return {
-    ...describe(plan, reader.isCutShort),
-    run: (job) =>
-      new Import(plan, { call: (method, request) => callGateway(method, request) }, job).run().finally(refresh),
+    ...review,
+    text: review.text + (await indexWarning(changes, running.stopped)),
+    run: (job) => new Import(plan, caller, job).run().finally(refresh),
   };
 }
 
 /** Lists the most harmful writes first. */
-function describe({ puts, leased, keepsExisting }: ImportPlan, isCutShort: boolean): Omit<Review, 'run'> {
+function describe({ puts, leased, omitted, keepsExisting }: ImportPlan, isCutShort: boolean): Omit<Review, 'run'> {
   const created = puts.filter(({ revision }) => revision === 0);
   const detached = puts.filter(({ losesLease }) => losesLease);
   const replaced = puts.filter(({ revision, losesLease }) => revision !== 0 && !losesLease);
@@ -48,6 +56,8 @@ function describe({ puts, leased, keepsExisting }: ImportPlan, isCutShort: boole
   if (detached.length > 0)
     sentences.push(t('Keys that lose their lease, and no longer expire: {n}.', { n: whole(detached.length) }));
   if (leased > 0) sentences.push(t('Keys to skip, because they had a lease: {n}.', { n: whole(leased) }));
+  if (omitted > 0)
+    sentences.push(t('Keys to skip, because they belong to a lock or an index: {n}.', { n: whole(omitted) }));
   return {
     text: sentences.join(' '),
     items: [

@@ -21,7 +21,7 @@ function importOf(keys: readonly string[], before: (batch: readonly string[]) =>
   const batches: number[] = [];
   const progress: string[] = [];
   const job = new Import(
-    planToKeep(keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), hasLease: key === 'leased' }))),
+    planToKeep(keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), lease: key === 'leased' ? 1n : 0n }))),
     {
       async call<Response>(_: unknown, request: unknown) {
         const { compare = [], success = [] } = request as Init<TxnRequest>;
@@ -138,9 +138,18 @@ test('an overwrite is conditional on the revisions that its plan has seen', asyn
     ['other', { value: bytesOf('old'), modRevision: 5, lease: 0n }],
     ['same', { value: bytesOf('new'), modRevision: 6, lease: 0n }],
     ['expires', { value: bytesOf('new'), modRevision: 7, lease: 9n }],
+    ['lock/9', { value: bytesOf(''), modRevision: 8, lease: 9n }],
   ]);
-  const pair = (key: string, value = 'new') => ({ key: bytesOf(key), value: bytesOf(value), hasLease: false });
-  const file = [pair('fresh', 'first'), pair('other'), pair('same'), pair('expires'), pair('fresh')];
+  const pair = (key: string, value = 'new') => ({ key: bytesOf(key), value: bytesOf(value), lease: 0n });
+  const file = [
+    pair('fresh', 'first'),
+    pair('other'),
+    pair('same'),
+    pair('expires'),
+    pair('fresh'),
+    pair('lock/9'),
+    pair('a#index/b', ''),
+  ];
   const plan = await planToOverwrite(file, async (keys) => keys.map((key) => stored.get(shownKey(key))));
   deepEqual(
     plan.puts.map(({ key, value, revision, losesLease }) => [shownKey(key), shownKey(value), revision, losesLease]),
@@ -150,5 +159,5 @@ test('an overwrite is conditional on the revisions that its plan has seen', asyn
       ['expires', 'new', 7, true],
     ],
   );
-  equal(plan.same, 1);
+  deepEqual([plan.same, plan.omitted], [1, 2]);
 });

@@ -90,13 +90,14 @@ export class Import {
   }
 
   #account(): string {
-    const { puts, leased, same, keepsExisting } = this.#plan;
-    const all = whole(puts.length + leased + same);
+    const { puts, leased, omitted, same, keepsExisting } = this.#plan;
+    const all = whole(puts.length + leased + omitted + same);
     const sentences = [t('Imported {n} of {all} keys.', { n: whole(this.#put), all })];
     const kept = keepsExisting ? '{n} already existed.' : 'Skipped {n} that someone changed after the preview.';
     if (this.#kept > 0) sentences.push(t(kept, { n: whole(this.#kept) }));
     if (same > 0) sentences.push(t('{n} had the same value.', { n: whole(same) }));
     if (leased > 0) sentences.push(t('Skipped {n} with a lease.', { n: whole(leased) }));
+    if (omitted > 0) sentences.push(t('Skipped {n} of locks or indexes.', { n: whole(omitted) }));
     if (this.#unknown > 0)
       sentences.push(t('A response was lost, so {n} more may have been imported.', { n: whole(this.#unknown) }));
     if (this.#uncertain > 0)

@@ -50,7 +50,7 @@ test('the output of etcdctl is read, with its empty values and leases', () => {
     ['b', ''],
   ]);
   deepEqual(
-    pairsIn(file).map(({ hasLease }) => hasLease),
+    pairsIn(file).map(({ lease }) => lease !== 0n),
     [false, true],
   );
 });
@@ -79,7 +79,7 @@ test('any bytes come back from an export', () => {
     const [key, value, lease] = [some(1), some(0), random.pick(['0', '16', '7587869134217413892'])];
     const found = pairsIn(utf8(lineOf(key, value, lease)));
     deepEqual(
-      found.map((pair) => [[...pair.key], [...pair.value], pair.hasLease]),
+      found.map((pair) => [[...pair.key], [...pair.value], pair.lease !== 0n]),
       [[[...key], [...value], lease !== '0']],
     );
   });

@@ -1,7 +1,7 @@
 /** The export and import format: one line of JSON per key, as `quoratectl export` writes it. */
 
 import { decodeTextFile } from '../../src/base/text/text-file';
-import { visibleJson } from '../../src/base/text/visible-text';
+import { visibleJson, visibleText } from '../../src/base/text/visible-text';
 import { InvalidRecord, PairReader, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
 import { textOf, toBase64 } from '../api/bytes';
 import { hexOf } from '../api/ids';
@@ -29,6 +29,7 @@ export function pairsIn(file: Uint8Array, reader = new PairReader()): readonly P
     return pairs;
   } catch (cause) {
     if (!(cause instanceof InvalidRecord)) throw cause;
-    throw new Error(t('Line {n} is not of the form {"key":"…","value":"…"}. Nothing was imported.', { n: cause.line }));
+    const error = t('Line {n} is not of the form {"key":"…","value":"…"}. Nothing was imported.', { n: cause.line });
+    throw new Error(cause.reason === '' ? error : `${error} (${visibleText(cause.reason)})`);
   }
 }

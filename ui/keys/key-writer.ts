@@ -1,9 +1,8 @@
 /** The writes of one editor or dialog. Each applies only if its key is still at the revision that the user has seen. */
 import { equalBytes } from '../../src/base/bytes';
-import { fetchJson } from '../api/api';
 import { toBase64 } from '../api/bytes';
 import { mayHaveApplied } from '../api/errors';
-import { type TxnAnswer, type Version, versionOf } from './store';
+import { sendWrite, type Version, versionOf } from './store';
 
 export type WriteResult =
   { readonly ok: true; readonly revision: number } | { readonly ok: false; readonly theirs: Version | undefined };
@@ -13,6 +12,8 @@ interface Write {
   /** The revision that the key must have, or 0 if it must not exist. */
   readonly revision: number;
   readonly request: object;
+  /** The value that the key will have, if any. */
+  readonly value?: Uint8Array;
   /** Whether a key looks as this write would leave it. */
   readonly explains: (found: Version | undefined) => boolean;
 }
@@ -27,14 +28,14 @@ export class KeyWriter {
     const isCreated = ({ version, lease }: Version) => version === 1 && lease === '0';
     const explains: Write['explains'] = (found) =>
       found !== undefined && equalBytes(found.value, value) && (revision !== 0 || isCreated(found));
-    return this.#write({ key, revision, request, explains });
+    return this.#write({ key, revision, request, value, explains });
   }
 
   /** Attaches a key to a lease. Lease `0` detaches it. */
   attach({ key, value, revision }: Version, lease: string): Promise<WriteResult> {
     const request = { request_put: { key: toBase64(key), lease, ignore_value: true } };
     const explains: Write['explains'] = (found) => found?.lease === lease && equalBytes(found.value, value);
-    return this.#write({ key, revision, request, explains });
+    return this.#write({ key, revision, request, value, explains });
   }
 
   remove(key: Uint8Array, revision: number): Promise<WriteResult> {
@@ -44,11 +45,12 @@ export class KeyWriter {
 
   async #write(write: Write): Promise<WriteResult> {
     const key = toBase64(write.key);
-    const { header, succeeded, responses } = await fetchJson<TxnAnswer>('v3/kv/txn', {
+    const txn = {
       compare: [{ key, target: 'MOD', result: 'EQUAL', mod_revision: String(write.revision) }],
       success: [write.request],
       failure: [{ request_range: { key } }],
-    }).catch((cause: unknown) => {
+    };
+    const { header, succeeded, responses } = await sendWrite(txn, write.key, write.value).catch((cause: unknown) => {
       if (mayHaveApplied(cause)) this.#unconfirmed.push(write);
       throw cause;
     });

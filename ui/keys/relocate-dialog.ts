@@ -22,7 +22,9 @@ export function relocateDialog(from: string, isFolder: boolean): Confirmation {
   ] as const;
   return {
     title: t('Copy or rename keys'),
-    consequence: t('Keys keep their leases, but not their history. Stop the clients that write to them first.'),
+    consequence: t(
+      'Keys take their leases with them, but not their history. Stop the clients that write to them first.',
+    ),
     command(form) {
       const { kind, from, to, isPrefix } = jobIn(form);
       return shellCommand(kind === 'move' ? 'quoratectl mv' : 'quoratectl cp', { prefix: isPrefix }, from, to);

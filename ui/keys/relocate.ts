@@ -1,11 +1,14 @@
 /** Copies or renames through the gateway, with the decisions of `quoratectl cp` and `mv`. It is loaded on first use. */
+import { IndexGuard, type KeyChange } from '../../src/cli/ctl/bulk/index-guard';
+import { runSteps } from '../../src/cli/ctl/bulk/txn-steps';
 import {
   destinationOf,
+  isOmitted,
   type Plan,
   planOf,
   type Relocation,
   RelocationRun,
-  runSteps,
+  type ReplacedKey,
   validateRelocation,
 } from '../../src/cli/ctl/data/relocation';
 import { shownKey } from '../api/bytes';
@@ -13,8 +16,10 @@ import { errorMessage, mayHaveApplied } from '../api/errors';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
-import { lockWarning } from './lock-warning';
+import { indexWarning } from './index-review';
 import { outlineOf } from './outline';
+import { requireNoLocks } from './protected-keys';
+import { get, rangeOf } from './store';
 import { txnSender } from './txn-sender';
 
 const replacedShown = 10;
@@ -25,26 +30,57 @@ async function namesOf(job: Relocation): Promise<readonly string[]> {
   return job.isPrefix ? outlineOf(job.from, line) : [line(job.from)];
 }
 
+async function* putsOf(job: Relocation): AsyncGenerator<KeyChange> {
+  for await (const page of job.isPrefix ? rangeOf(job.from, 0) : [[await get(job.from)]])
+    for (const source of page)
+      if (source !== undefined && !isOmitted(job, { ...source, lease: BigInt(source.lease) }))
+        yield { key: destinationOf(job, source.key), put: { value: source.value } };
+}
+
+const replacedTexts = {
+  none: 'overwrites {key}',
+  removed: 'overwrites {key}, and removes its lease',
+  ofSource: "overwrites {key}, which gets its source's lease",
+} as const;
+
+function leaseWarning({ kind }: Relocation, { replaced, leased, omitted }: Plan): string {
+  const counts = [
+    [
+      'Keys that lose their lease, and no longer expire: {n}.',
+      replaced.filter(({ lease }) => lease === 'removed').length,
+    ],
+    [
+      'Keys with a lease, whose owners may still use them: {n}.',
+      (kind === 'move' ? leased : 0) + replaced.filter(({ lease }) => lease === 'ofSource').length,
+    ],
+    ['Keys to skip, because they belong to a lock or an index: {n}.', omitted],
+  ] as const;
+  return counts.map(([text, n]) => (n === 0 ? '' : ` ${t(text, { n: whole(n) })}`)).join('');
+}
+
 /** Makes the plan. The user reviews it before anything is written. */
 export async function reviewOf(job: Relocation, { stopped }: Operation, onChanged: () => void): Promise<Review> {
   if (validateRelocation(job) !== undefined) throw new Error(t('The source and the destination must not overlap.'));
   const plan = await runSteps(planOf(job), txnSender(stopped));
   if (plan.keys === 0) throw new Error(t('No such key exists.'));
   const { keys, replaced, fitsOneTxn, locks } = plan;
+  requireNoLocks(locks);
+  const isUnleased = ({ lease }: ReplacedKey) => Number(lease === 'none');
+  const leasedFirst = replaced.toSorted((a, b) => isUnleased(a) - isUnleased(b));
   const how = fitsOneTxn
     ? t('Keys: {n}, in one transaction.', { n: whole(keys) })
     : t('Keys: {n}, in several transactions. This is not atomic.', { n: whole(keys) });
   const loss =
     replaced.length === 0 ? t('Nothing is overwritten.') : t('Keys to overwrite: {n}.', { n: whole(replaced.length) });
   return {
-    text: `${how} ${loss}${lockWarning(locks.map(shownKey))}`,
+    text: `${how} ${loss}${leaseWarning(job, plan)}${await indexWarning(putsOf(job), stopped)}`,
     items: [
-      ...replaced.slice(0, replacedShown).map(({ key }) => t('overwrites {key}', { key: shownKey(key) })),
+      ...leasedFirst.slice(0, replacedShown).map(({ key, lease }) => t(replacedTexts[lease], { key: shownKey(key) })),
       ...(replaced.length > replacedShown ? [t('and {n} more', { n: whole(replaced.length - replacedShown) })] : []),
       ...(await namesOf(job)),
     ],
     label: replaced.length > 0 ? t('Overwrite') : job.kind === 'copy' ? t('Copy') : t('Rename'),
-    isDanger: replaced.length + locks.length > 0,
+    isDanger: replaced.length > 0,
     run: (running) => carryOut(job, plan, running).finally(onChanged),
   };
 }
@@ -66,9 +102,11 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
   const account = () =>
     `${partly()} ${isUncertain ? `${t('The last transaction may also have been applied.')} ` : ''}${t('You can safely do it again.')}`;
   // The user has agreed to one transaction if the plan promised that.
-  const outcome = await runSteps(run.steps(plan.fitsOneTxn), sendTracked).catch((cause: unknown) => {
-    if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${account()}`);
-  });
+  const outcome = await runSteps(run.steps(plan.fitsOneTxn), new IndexGuard(sendTracked).send).catch(
+    (cause: unknown) => {
+      if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${account()}`);
+    },
+  );
   if (outcome === undefined) return `${t('Stopped.')} ${account()}`;
   if (outcome.kind === 'rejected')
     throw new Error(

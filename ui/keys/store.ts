@@ -1,9 +1,11 @@
-/** Reads keys and deletes folders through `/v3/`, with the permissions of the user. */
+/** Reads and writes keys through `/v3/`, with the permissions of the user. */
+import { mayBeRecord, mentionsIndex } from '../../src/base/keys/index-keys';
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import type { KeyHistory } from '../../src/http/ui-api/views';
 import { fetchJson, send } from '../api/api';
 import { fromBase64, percentEncoded, toBase64 } from '../api/bytes';
 import { errorMessage } from '../api/errors';
+import type { Json } from '../api/gateway-json';
 import { hasQuorum } from '../live/facts';
 import { Pager } from './pager';
 
@@ -27,7 +29,7 @@ interface KeyValue {
   readonly lease?: string;
 }
 
-interface RangeAnswer {
+export interface RangeAnswer {
   readonly header?: { readonly revision?: string };
   readonly kvs?: readonly KeyValue[];
   readonly more?: boolean;
@@ -43,7 +45,7 @@ export const versionOf = (kv: KeyValue): Version => ({
 });
 
 /** Without a quorum, reads are serializable, and the dashboard warns that they may be stale. */
-const range = (request: object) => send('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
+export const range = (request: object) => send('v3/kv/range', { ...request, serializable: !hasQuorum.peek() });
 
 /** Reads a key at a revision, by default the latest. Returns undefined if it did not exist. */
 export async function get(key: Uint8Array, revision = 0): Promise<Version | undefined> {
@@ -79,21 +81,10 @@ export interface TxnAnswer {
   }[];
 }
 
-const prefixRange = (prefix: Uint8Array) => ({ key: toBase64(prefix), range_end: toBase64(rangeEndOfPrefix(prefix)) });
-
-/** Counts the keys with a prefix, and returns the revision at which they were counted. */
-export async function countUnder(prefix: Uint8Array): Promise<{ readonly keys: number; readonly revision: number }> {
-  const { header, count }: RangeAnswer = await (await range({ ...prefixRange(prefix), count_only: true })).json();
-  return { keys: Number(count ?? 0), revision: Number(header?.revision) };
-}
-
-/** Deletes the keys with a prefix, and counts them. Returns undefined instead if one was put after `revision`. */
-export async function removeUnder(prefix: Uint8Array, revision: number): Promise<number | undefined> {
-  const { succeeded, responses } = await fetchJson<TxnAnswer>('v3/kv/txn', {
-    compare: [{ ...prefixRange(prefix), target: 'MOD', result: 'LESS', mod_revision: String(revision + 1) }],
-    success: [{ request_delete_range: prefixRange(prefix) }],
-  });
-  return succeeded === true ? Number(responses?.[0]?.response_delete_range?.deleted ?? 0) : undefined;
+/** Sends a transaction that changes a key or a prefix, and invalidates an index that it bypasses. */
+export async function sendWrite(txn: Json, key: Uint8Array, value?: Uint8Array): Promise<TxnAnswer> {
+  const mayBypassIndex = mentionsIndex(key) || (value !== undefined && mayBeRecord(value));
+  return mayBypassIndex ? (await import('./guarded-txn')).sendGuarded(txn) : fetchJson('v3/kv/txn', txn);
 }
 
 export interface HistoryPage {

@@ -12,7 +12,7 @@ import { type KeyValue, kvService } from '../../gen/api.js';
 import type { Headroom } from '../../http/ui-api/headroom-view.js';
 import { marginOf } from '../../quotas/tenant.js';
 import type { Write } from './batch-writer.js';
-import { lookUp, runSteps } from './data/relocation.js';
+import { lookUp, runSteps } from './bulk/txn-steps.js';
 import { QuorateApi } from './quorate-api.js';
 import type { Session } from './session.js';
 

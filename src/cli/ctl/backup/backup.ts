@@ -14,6 +14,7 @@ import { bool, text } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
+import { assumeNoIndexFlag } from '../index-check.js';
 import { inSession, type Session } from '../session.js';
 import { BackupApi, hasSaved } from './backup-reports.js';
 import { PrefixRestore } from './prefix-restore.js';
@@ -26,13 +27,16 @@ const restoreCommand: Command = {
 It uses only the backup of the connected cluster, unless --chain names another.
 
 By default, only keys that are missing now are created. A key is attached to its lease if that still exists, and is skipped
-if it has expired. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
+if it has expired. Keys that have a lease now, and those of locks and indexes, are left alone.
+
+The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
   flags: [
     text('prefix', 'restore the keys with this prefix; "" means all keys'),
     bool('dry-run', 'print what would happen to each key without making changes'),
     bool('overwrite', 'also restore keys whose value has changed'),
     bool('delete', 'also delete keys under the prefix that did not exist at the restore point'),
     bool('with-leased', 'also restore keys whose lease has expired, without a lease'),
+    assumeNoIndexFlag,
     ...pointFlags,
     ...sourceFlags,
   ],

@@ -6,7 +6,9 @@ import { visibleText } from '../../../base/text/visible-text.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { joinByKey } from '../../join-by-key.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
+import { protectionOf } from '../bulk/protection.js';
 import { previewText } from '../data/plain-text.js';
+import { checkIndexes, invalidatingIndexes } from '../index-check.js';
 import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 
@@ -30,6 +32,17 @@ const actions = {
     'key is skipped because its lease has expired: --with-leased restores it without one',
     'keys are skipped because their lease has expired: --with-leased restores them without one',
   ],
+  leased: [
+    'skip',
+    'key has a lease now, and is left to its owner',
+    'keys have a lease now, and are left to their owners',
+  ],
+  lock: ['skip', 'key belongs to a lock, and is left alone', 'keys belong to locks, and are left alone'],
+  index: [
+    'skip',
+    'key belongs to an index, and is left to its clients',
+    'keys belong to indexes, and are left to their clients',
+  ],
   conflict: [
     'skip',
     'key was written during the restore, and is left alone',
@@ -47,14 +60,15 @@ export class PrefixRestore {
 
   constructor(session: Session) {
     this.#session = session;
-    this.#writer = new BatchWriter(session.bulkCaller(), (write, outcome) =>
+    this.#writer = new BatchWriter(invalidatingIndexes(session.bulkCaller()), (write, outcome) =>
       this.#count(outcome === 'written' ? actionOf(write) : outcome),
     );
   }
 
   async run(prefix: Bytes, backupPairs: () => Iterator<StoredPair>): Promise<void> {
     await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, backupPairs()) });
-    // A lease may have expired during the quota forecast.
+    await checkIndexes(this.#session, this.#plannedWrites(prefix, backupPairs()));
+    // A lease may have expired during the checks.
     this.#isAliveByLease.clear();
     const isPreview = this.#session.isOn('dry-run');
     for await (const [old, live] of joinByKey(backupPairs(), pairsUnder(this.#session.bulkCaller(), prefix))) {
@@ -78,7 +92,9 @@ export class PrefixRestore {
 
   /** Whether any key in the backup is missing or different in the cluster. */
   get hasDifferences(): boolean {
-    return [...this.#counts.keys()].some((action) => !['same', 'keepNewer', 'delete'].includes(action));
+    return [...this.#counts.keys()].some(
+      (action) => !['same', 'keepNewer', 'delete', 'leased', 'lock', 'index'].includes(action),
+    );
   }
 
   /** Whether concurrent writes kept keys from being restored. */
@@ -89,9 +105,12 @@ export class PrefixRestore {
   async #decide(old: StoredPair | undefined, live: KeyValue | undefined): Promise<Action | Write> {
     const session = this.#session;
     const modRevision = live?.modRevision ?? 0;
+    if (old && live && equalBytes(old.value, live.value)) return 'same';
+    const [was, is] = [protectionOf(old), protectionOf(live)];
+    if (is !== undefined) return is;
+    if (was === 'lock' || was === 'index') return was;
     if (old === undefined)
       return live && session.isOn('delete') ? { key: live.key, modRevision, put: undefined } : 'keepNewer';
-    if (live !== undefined && equalBytes(old.value, live.value)) return 'same';
     if (live !== undefined && !session.isOn('overwrite')) return 'keepChanged';
     const isExpired = old.lease !== 0n && !(await this.#isAlive(old.lease));
     if (isExpired && !session.isOn('with-leased')) return 'leaseEnded';

@@ -1,4 +1,4 @@
-// Proves: `locks` lists as holders exactly the clients that hold a lock, and `mv` warns before it moves their keys.
+// Proves: `locks` lists as holders exactly the clients that hold a lock, and `mv` refuses to move their keys.
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { Random } from '../../../base/random.js';
@@ -86,9 +86,9 @@ test('a waiter is not called a holder, however many keys are older than the one 
   deepEqual(await states('busy'), ['waits']);
 });
 
-test('mv warns of locks among many keys, and only of those', async () => {
+test('mv refuses locks among many keys, and only of those', async () => {
   await Promise.all(Array.from({ length: 130 }, (_, i) => etcd.put(`app/data/${i}`, '')));
-  doesNotMatch((await ctl('mv', '--prefix', 'app/', 'new/', '--dry-run')).err, /Warning/);
+  doesNotMatch((await ctl('mv', '--prefix', 'app/', 'new/', '--dry-run')).err, /lock/);
   await etcd.election('app/leader').campaign('me');
   await semaphore(etcd, 'app/seats', 2).acquire();
   const { err } = await ctl('mv', '--prefix', 'app/', 'new/', '--dry-run');

@@ -3,24 +3,28 @@
 import type { Bytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
-import { kvService } from '../../../gen/api.js';
+import { type KeyValue, kvService } from '../../../gen/api.js';
 import { smallWriteBytesMax } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
+import type { KeyChange } from '../bulk/index-guard.js';
+import { runSteps } from '../bulk/txn-steps.js';
 import { cancelSignal } from '../concurrency/interruption.js';
 import { badArguments, exitCode, Failure, withNote } from '../failure.js';
 import { groups } from '../groups.js';
+import { assumeNoIndexFlag, checkIndexes, invalidatingIndexes } from '../index-check.js';
 import { type PlannedWrite, pairsUnder, sizeOf, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import {
   destinationOf,
+  isOmitted,
   type Outcome,
   type Plan,
   planOf,
   type Relocation,
   RelocationRun,
-  runSteps,
+  type ReplacedKey,
   validateRelocation,
 } from './relocation.js';
 
@@ -34,6 +38,8 @@ const commandOf = (kind: Relocation['kind']): Command => ({
   short: `${wording[kind].short} a key, or all keys with a prefix`,
   long: `${wording[kind].short} a key, or all keys with a prefix. Keys keep their leases. Stop the clients that write to them first.
 
+It never moves, overwrites or copies the keys of a lock.
+
 It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
   group: groups.keyValue,
   isExtension: true,
@@ -43,6 +49,7 @@ It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
     bool('overwrite', 'replace keys that exist at the destination'),
     bool('overwrite-older', 'where a key exists in both places, keep the value that was written last'),
     bool('atomic', 'fail instead of using more than one transaction'),
+    assumeNoIndexFlag,
   ],
   run: inSession((session) => relocate(session, jobOf(session, kind))),
 });
@@ -85,8 +92,8 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
         : `the key ${visibleText(job.from)} does not exist. To ${verb} a folder, add --prefix`,
     );
   if (plan.locks.length > 0)
-    session.output.err(
-      `Warning: some of the keys belong to these locks or elections:\n${keyLines(plan.locks.map((name) => visibleText(name)))}Once they are moved, a waiter takes over while the holder goes on working. Stop their clients first.\n`,
+    throw failure(
+      `some of the keys belong to these locks or elections:\n${keyLines(plan.locks.map((name) => visibleText(name)))}A waiter would take over while the holder goes on working. Stop their clients first. Nothing was changed.`,
     );
   const exceedsQuota = await warnOfQuotas(session, { under: job.to, writes: () => writesOf(session, job, plan) });
   const isDry = session.isOn('dry-run');
@@ -95,11 +102,14 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     throw failure(
       `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(replacedText))}Nothing was changed. To replace them, add --overwrite.${plan.replaced.some(({ isNewer }) => isNewer) ? ' To keep the newer values, add --overwrite-older instead.' : ''}`,
     );
+  await checkIndexes(session, putsOf(session, job));
+  session.output.err(warningsOf(job, plan).join(''));
   const run = new RelocationRun(job, plan, { isDry });
   const signal = cancelSignal();
+  const cluster = invalidatingIndexes(session.bulkCaller(signal));
   const outcome = await runSteps(run.steps(session.isOn('atomic')), async (txn) => {
     signal.throwIfAborted();
-    return session.bulkCaller(signal).call(kvService.txn, txn);
+    return cluster.call(kvService.txn, txn);
   }).catch((cause: unknown) => {
     const note = `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`;
     throw withNote(cause, isDry ? 'Nothing was changed.' : note);
@@ -114,16 +124,38 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
   if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job, isDry));
 }
 
-async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<PlannedWrite> {
+function warningsOf({ kind, from }: Relocation, { replaced, leased, omitted }: Plan): string[] {
+  const replacedLeased = replaced.filter(({ lease }) => lease !== 'none');
+  return [
+    kind === 'move' &&
+      leased > 0 &&
+      `Warning: this moves ${countText(leased, 'key')} with a lease, whose owner may still use the name under ${visibleText(from)}.\n`,
+    replacedLeased.length > 0 &&
+      `Warning: this overwrites ${countText(replacedLeased.length, 'key')} with a lease:\n${keyLines(replacedLeased.map(replacedText))}`,
+    omitted > 0 &&
+      `Note: this leaves out ${countText(omitted, 'key')} of locks or indexes, which clients create themselves.\n`,
+  ].filter((text) => text !== false);
+}
+
+/** The source pairs that are written to the destination. */
+async function* sourcesOf(session: Session, job: Relocation): AsyncGenerator<KeyValue> {
   const cluster = session.bulkCaller();
   const sources = job.isPrefix
     ? pairsUnder(cluster, job.from)
     : (await cluster.call(kvService.range, { key: job.from })).kvs;
+  for await (const source of sources) if (!isOmitted(job, source)) yield source;
+}
+
+async function* putsOf(session: Session, job: Relocation): AsyncGenerator<KeyChange> {
+  for await (const { key, value } of sourcesOf(session, job)) yield { key: destinationOf(job, key), put: { value } };
+}
+
+async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<PlannedWrite> {
   // A single transaction deletes a prefix as a range, which quotas do not credit as freed space.
   const freesQuota = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
   const requiresSource = job.kind === 'move' || !plan.fitsOneTxn;
   let txnBytes = 0;
-  for await (const { key, value } of sources) {
+  for await (const { key, value } of sourcesOf(session, job)) {
     if (freesQuota) yield { key, put: undefined };
     const write = { key: destinationOf(job, key), put: { value } };
     txnBytes = (plan.fitsOneTxn ? txnBytes : 0) + sizeOf(write.key, write.put);
@@ -134,12 +166,19 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
 
 const rejectionTexts = {
   changed: 'another client has just written to the destination',
+  lock: 'another client has just taken a lock among these keys',
   busy: 'other clients keep changing these keys',
   tooLarge: 'this does not fit one transaction',
 } as const;
 
-const replacedText = ({ key, isNewer }: Plan['replaced'][number]): string =>
-  isNewer ? `${visibleText(key)} (newer than its source)` : visibleText(key);
+const leaseTexts = {
+  none: '',
+  removed: ' (loses its lease, and no longer expires)',
+  ofSource: " (gets its source's lease)",
+};
+
+const replacedText = ({ key, isNewer, lease }: ReplacedKey): string =>
+  `${visibleText(key)}${isNewer ? ' (newer than its source)' : ''}${leaseTexts[lease]}`;
 
 const linesMax = 20;
 
@@ -153,7 +192,11 @@ function leftoverText(
   { kind, from }: Relocation,
   isDry: boolean,
 ): string {
-  const reasons = { changed: 'another client has written to its destination', tooLarge: 'too large for a transaction' };
+  const reasons = {
+    changed: 'another client has written to its destination',
+    lock: 'it or its destination belongs to a lock',
+    tooLarge: 'too large for a transaction',
+  };
   const lines = keyLines(skipped.map(({ key, reason }) => `${visibleText(key)}: ${reasons[reason]}`));
   const was = left === 1 ? 'was' : 'were';
   const head =

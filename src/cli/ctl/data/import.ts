@@ -10,14 +10,16 @@ import { kvService, RangeRequestSortTarget } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
+import { type Protection, protectionOf } from '../bulk/protection.js';
+import { lookUp, runSteps, type SendTxn } from '../bulk/txn-steps.js';
 import { cancelSignal } from '../concurrency/interruption.js';
 import { badArguments, invalidInput, withNote } from '../failure.js';
 import { groups } from '../groups.js';
+import { assumeNoIndexFlag, checkIndexes, invalidatingIndexes } from '../index-check.js';
 import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { readChunks } from '../stdin.js';
-import { batchesOf, InvalidRecord, PairReader, type ParsedPair } from './pair-file.js';
-import { lookUp, runSteps } from './relocation.js';
+import { batchesOf, InvalidRecord, omissionOf, PairReader, type ParsedPair } from './pair-file.js';
 import { textLines } from './text-lines.js';
 
 export const importCommand: Command = {
@@ -26,44 +28,39 @@ export const importCommand: Command = {
   long: `Imports JSON lines such as {"key":"config/a","value":"1"} from a file or standard input.
 It also accepts a JSON array of them, and the output of 'etcdctl get -w json'. The whole input is validated before the first write.
 
-Keys that had a lease are skipped, because without it they would never expire.`,
+Keys that had a lease are skipped, because without it they would never expire. The keys of locks and indexes are never written.`,
   group: groups.keyValue,
   isExtension: true,
   flags: [
-    bool('allow-empty-values', 'import the input even if all of its values are empty'),
+    bool('allow-empty-values', "import the output of 'get -w json' even if it has no values"),
     bool('keep-existing', 'do not overwrite existing keys'),
     bool('with-leased', 'also import keys that had a lease, without the lease'),
+    assumeNoIndexFlag,
   ],
   run: inSession(async (session) => {
     const [file = '-'] = session.args;
     if (session.args.length > 1) throw badArguments('import takes at most one file');
     const open = await reopenableInput(file);
-    let [hasKeys, hasValues] = [false, false];
     const reader = new PairReader();
     try {
-      for await (const { value } of pairsIn(open(), reader)) {
-        hasKeys = true;
-        hasValues ||= value.length > 0;
-      }
+      for await (const _ of pairsIn(open(), reader));
     } catch (cause) {
       throw withNote(cause, 'Nothing was imported.');
     }
-    async function* pairsToWrite() {
-      for await (const pair of pairsIn(open())) if (!pair.hasLease || session.isOn('with-leased')) yield pair;
-    }
-    if (hasKeys && !hasValues && !session.isOn('allow-empty-values'))
+    if (reader.lacksValues && !session.isOn('allow-empty-values'))
       throw invalidInput(
         'the input has no values, as if it was made with --keys-only. Nothing was imported. To store empty values, pass --allow-empty-values',
       );
     if (reader.isCutShort)
       session.output.err('Warning: the input has only the first keys of its range, as after --limit.\n');
-    await warnOfQuotas(session, {
-      under: noBytes,
-      async *writes() {
-        const modRevision = session.isOn('keep-existing') ? 0 : undefined;
-        for await (const { key, value } of pairsToWrite()) yield { key, modRevision, put: { value } };
-      },
-    });
+    async function* writes() {
+      const modRevision = session.isOn('keep-existing') ? 0 : undefined;
+      for await (const pair of pairsIn(open()))
+        if (omissionOf(pair, session.isOn('with-leased')) === undefined)
+          yield { key: pair.key, modRevision, put: { value: pair.value } };
+    }
+    await warnOfQuotas(session, { under: noBytes, writes });
+    await checkIndexes(session, writes());
     await writeAll(session, pairsIn(open()));
   }),
 };
@@ -94,17 +91,17 @@ async function* pairsIn(input: Readable, reader = new PairReader()): AsyncIterab
 /** etcd 3.7 leaves the lease out of a response without values, unless that is sorted by value. */
 const leasesOnly = { keysOnly: true, sortTarget: RangeRequestSortTarget.VALUE };
 
-/** The keys that have a lease, which a put removes. Undefined if the user may not read all of them. */
+/** What protects the stored keys that have a lease, which a put removes. Undefined if the user may not read all. */
 async function leasedAmong(
-  session: Session,
   keys: readonly Bytes[],
-  signal: AbortSignal,
-): Promise<Set<Bytes> | undefined> {
+  send: SendTxn,
+): Promise<Map<Bytes, Protection | undefined> | undefined> {
   try {
-    const stored = await runSteps(lookUp(keys, leasesOnly), (txn) =>
-      session.bulkCaller(signal).call(kvService.txn, txn),
-    );
-    return new Set(keys.filter((_, at) => (stored[at]?.lease ?? 0n) !== 0n));
+    const stored = await runSteps(lookUp(keys, leasesOnly), send);
+    const leased = keys.filter((_, at) => (stored[at]?.lease ?? 0n) !== 0n);
+    // A semaphore's key is recognized by its value.
+    const pairs = await runSteps(lookUp(leased), send);
+    return new Map(leased.map((key, at) => [key, protectionOf(pairs[at])]));
   } catch (cause) {
     if (cause instanceof EtcdError && cause.is('permissionDenied')) return undefined;
     throw cause;
@@ -116,26 +113,30 @@ async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Pro
   await session.channel();
   const signal = cancelSignal();
   const modRevision = session.isOn('keep-existing') ? 0 : undefined;
-  const counts = { put: 0, kept: 0, leased: 0, detached: 0, unchecked: 0 };
+  const cluster = session.bulkCaller(signal);
+  const counts = { put: 0, kept: 0, leased: 0, index: 0, lock: 0, detached: 0, unchecked: 0 };
   let pending: ParsedPair[] = [];
-  let detaching: Set<Bytes> | undefined = new Set();
-  const writer = new BatchWriter(session.bulkCaller(signal), ({ key }, outcome) => {
-    if (detaching === undefined) counts.unchecked++;
-    else if (detaching.has(key)) counts.detached++;
+  let stored: Map<Bytes, Protection | undefined> | undefined = new Map();
+  const writer = new BatchWriter(invalidatingIndexes(cluster), ({ key }, outcome) => {
+    if (stored === undefined) counts.unchecked++;
+    else if (stored.get(key) === 'leased') counts.detached++;
     counts[outcome === 'written' ? 'put' : 'kept']++;
     pending.shift();
   });
+  const leaveOut = (reasonOf: (pair: ParsedPair) => keyof typeof counts | undefined) => {
+    pending = pending.filter((pair) => {
+      const reason = reasonOf(pair);
+      if (reason !== undefined) counts[reason]++;
+      return reason === undefined;
+    });
+  };
   try {
-    for await (const batch of batchesOf(pairs)) {
-      pending = batch.filter(({ hasLease }) => !hasLease || session.isOn('with-leased'));
-      counts.leased += batch.length - pending.length;
+    for await (pending of batchesOf(pairs)) {
+      leaveOut((pair) => omissionOf(pair, session.isOn('with-leased')));
       signal.throwIfAborted();
-      if (modRevision === undefined)
-        detaching = await leasedAmong(
-          session,
-          pending.map(({ key }) => key),
-          signal,
-        );
+      const keys = pending.map(({ key }) => key);
+      if (modRevision === undefined) stored = await leasedAmong(keys, (txn) => cluster.call(kvService.txn, txn));
+      leaveOut(({ key }) => (stored?.get(key) === 'lock' ? 'lock' : undefined));
       await writer.send(pending.map(({ key, value }) => ({ key, modRevision, put: { value } })));
     }
   } catch (cause) {
@@ -155,7 +156,12 @@ async function writeAll(session: Session, pairs: AsyncIterable<ParsedPair>): Pro
       session.output.err(
         `Warning: without read permission, ${countText(counts.unchecked, 'key')} could not be checked for a lease. Overwriting removes it.\n`,
       );
-    const skipped = [counts.kept && `${counts.kept} already existed`, counts.leased && `${counts.leased} had a lease`]
+    const skipped = [
+      counts.kept && `${counts.kept} already existed`,
+      counts.leased && `${counts.leased} had a lease`,
+      counts.index && `${counts.index} of indexes, which clients rebuild`,
+      counts.lock && `${counts.lock} of locks that are in use`,
+    ]
       .filter(Boolean)
       .join(', ');
     session.print(`put ${countText(counts.put, 'key')}${skipped && `; left out: ${skipped}`}\n`);

@@ -2,7 +2,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text } from '../../../base/bytes.js';
-import { PairReader } from './pair-file.js';
+import { omissionOf, PairReader } from './pair-file.js';
 
 function read(file: string) {
   const reader = new PairReader();
@@ -47,5 +47,43 @@ test('a record is rejected with its cause if a part of it would be dropped', () 
 
 test('a lease whose ID looks like a zero with an exponent is a lease', () => {
   const [pair] = new PairReader().add('{"key":"a","value":"","lease":"0000000000000e12"}');
-  equal(pair?.hasLease, true);
+  equal(pair?.lease, 0xe12n);
+});
+
+test('the pairs of a response are strict base64, whatever fields they have left', () => {
+  const pair = { key: btoa('/app/greeting'), value: btoa('hello') };
+  for (const dump of [{ header: {}, kvs: [pair] }, { kvs: [pair] }, { ...pair, mod_revision: 2 }])
+    deepEqual(read(JSON.stringify(dump)), [{ key: '/app/greeting', value: 'hello' }]);
+  for (const value of ['good morning', 'yes', 'on', 'aGVsbG8', 'aGVs\nbG8=', 'abd='])
+    for (const record of [
+      { header: {}, kvs: [{ ...pair, value }] },
+      { ...pair, value, mod_revision: 2 },
+      { key: 'a', value64: value },
+    ])
+      throws(() => read(JSON.stringify(record)), { reason: /the value is not valid base64/ }, value);
+});
+
+test('only a file without any field for a value lacks values', () => {
+  const lacksValues = (...records: object[]) => {
+    const reader = new PairReader();
+    for (const record of records) Array.from(reader.add(JSON.stringify(record)));
+    return reader.lacksValues;
+  };
+  const [bare, full] = [{ kvs: [{ key: 'YQ==' }] }, { kvs: [{ key: 'YQ==', value: 'YQ==' }] }];
+  deepEqual(
+    [
+      lacksValues(bare, bare),
+      lacksValues(),
+      lacksValues({ key: 'a', value: '' }),
+      lacksValues(bare, full),
+      lacksValues(full, bare),
+    ],
+    [true, false, false, false, false],
+  );
+});
+
+test('the key of a lock is never imported, although JSON rounds its lease', () => {
+  const omissionsOf = (line: string) => [...new PairReader().add(line)].map((pair) => omissionOf(pair, true));
+  const dump = (key: string) => `{"kvs":[{"key":"${btoa(key)}","lease":${0x694d9e63a1b2c3d5n}}]}`;
+  deepEqual([dump('jobs/694d9e63a1b2c3d5'), dump('jobs/42')].flatMap(omissionsOf), ['leased', undefined]);
 });

@@ -3,13 +3,15 @@
  * -w json` (one object, or one pair per line). The dashboard shares this module, so it must not use Node APIs.
  */
 
-import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
+import { type Bytes, equalBytes, text as textOf, utf8 } from '../../../base/bytes.js';
 import { endOfString, InvalidJson, readJson } from '../../../base/text/json-file.js';
+import { protectionOf } from '../bulk/protection.js';
 
 export interface ParsedPair {
   readonly key: Bytes;
   readonly value: Bytes;
-  readonly hasLease: boolean;
+  /** The lease that the key had, or 0. */
+  readonly lease: bigint;
 }
 
 /** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
@@ -37,6 +39,9 @@ export class InvalidRecord extends Error {
 export class PairReader {
   /** Whether the last response of etcdctl says that its range has more keys, as after `--limit`. */
   isCutShort = false;
+  /** Whether there are pairs, and none of them has a field for its value, as after `--keys-only`. */
+  lacksValues = false;
+  #hasPairs = false;
   #line = 0;
   /** The unfinished record, and the line on which it started. */
   #record = '';
@@ -78,7 +83,13 @@ export class PairReader {
     try {
       const fields = readJson(record) as Fields;
       this.isCutShort = fields.more === true;
-      return pairsOf(fields);
+      const isResponse = 'header' in fields || 'kvs' in fields;
+      const records = isResponse ? recordsOfResponse(fields) : [fields];
+      for (const { value, value64 } of records) {
+        this.lacksValues = (this.lacksValues || !this.#hasPairs) && (value ?? value64 ?? undefined) === undefined;
+        this.#hasPairs = true;
+      }
+      return records.map((each) => (isResponse || 'mod_revision' in each ? etcdPairOf(each) : ownPairOf(each)));
     } catch (cause) {
       const reason = cause instanceof InvalidJson ? cause.reason : (cause as Error).message;
       // One record may be a whole pretty-printed dump.
@@ -97,22 +108,39 @@ function checkFields(fields: Fields, known: readonly string[]): void {
   if (unknown !== undefined) throw new SyntaxError(`the field ${JSON.stringify(unknown)} is unknown`);
 }
 
-function pairsOf(fields: Fields): readonly ParsedPair[] {
-  if (!('header' in fields)) return [pairOf(fields)];
+function recordsOfResponse(fields: Fields): readonly Fields[] {
   checkFields(fields, responseFields);
-  const pairs = fields.kvs ?? [];
-  if (!Array.isArray(pairs)) throw new SyntaxError('"kvs" is not a list');
-  return pairs.map((pair) => pairOf(Object(pair)));
+  const records = fields.kvs ?? [];
+  if (!Array.isArray(records)) throw new SyntaxError('"kvs" is not a list');
+  return records.map(Object);
 }
 
-function pairOf(fields: Fields): ParsedPair {
-  const isEtcd = 'mod_revision' in fields;
-  checkFields(fields, isEtcd ? etcdFields : ownFields);
-  // etcdctl encodes keys and values in base64, and omits an empty value.
-  const normalized = isEtcd ? { key64: fields.key, value64: fields.value ?? '' } : fields;
-  const key = bytesIn(normalized, 'key');
+/** etcdctl encodes keys and values in base64, and omits an empty value. */
+function etcdPairOf(fields: Fields): ParsedPair {
+  checkFields(fields, etcdFields);
+  return pairOf({ key64: fields.key, value64: fields.value ?? '' }, fields.lease, '');
+}
+
+function ownPairOf(fields: Fields): ParsedPair {
+  checkFields(fields, ownFields);
+  return pairOf(fields, fields.lease, '0x');
+}
+
+function pairOf(fields: Fields, lease: unknown, radixPrefix: '' | '0x'): ParsedPair {
+  const key = bytesIn(fields, 'key');
   if (key.length === 0) throw new SyntaxError('the key is empty');
-  return { key, value: bytesIn(normalized, 'value'), hasLease: !/^0*$/.test(String(fields.lease || 0)) };
+  return { key, value: bytesIn(fields, 'value'), lease: leaseOf(key, lease || 0, radixPrefix) };
+}
+
+function leaseOf(key: Bytes, id: unknown, radixPrefix: string): bigint {
+  try {
+    if (typeof id !== 'number') return BigInt(`${radixPrefix}${String(id).replace(/^-/, '')}`);
+    // A JSON number rounds the ID. The key of a lock, which is recognized by its lease, has all the digits.
+    const named = BigInt(`0x${/\/([\da-f]{1,16})$/.exec(textOf(key))?.[1] ?? 0}`);
+    return Number(named) === id ? named : BigInt(id);
+  } catch {
+    throw new SyntaxError('the lease is not an ID');
+  }
 }
 
 function bytesIn(fields: Fields, name: string): Bytes {
@@ -126,10 +154,17 @@ function bytesIn(fields: Fields, name: string): Bytes {
   if (typeof encoded !== 'string') throw new SyntaxError(`the ${name} is missing, or is not a string`);
   try {
     const binary = atob(encoded);
-    return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
-  } catch {
-    throw new SyntaxError(`the ${name} is not valid base64`);
-  }
+    // `atob` forgives spaces and missing padding, so it would turn most typed text into garbage.
+    if (btoa(binary) === encoded) return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
+  } catch {}
+  throw new SyntaxError(`the ${name} is not valid base64: ${JSON.stringify(encoded.slice(0, 40))}`);
+}
+
+/** Why an import leaves out a pair of its file, if it does. */
+export function omissionOf(pair: ParsedPair, withLeased: boolean): 'index' | 'leased' | undefined {
+  const protection = protectionOf(pair);
+  if (protection === 'leased' && withLeased) return undefined;
+  return protection === 'lock' ? 'leased' : protection;
 }
 
 /** Groups pairs into batches that fit into a transaction. No batch contains the same key twice. */

@@ -6,15 +6,8 @@ import { forSeeds } from '../../../base/fixtures/seeds.js';
 import type { Init } from '../../../base/message-table.js';
 import type { Random } from '../../../base/random.js';
 import { CompareCompareResult, type KeyValue, type TxnRequest, type TxnResponse } from '../../../gen/api.js';
-import {
-  atomicKeysMax,
-  planOf,
-  type Relocation,
-  RelocationRun,
-  type Steps,
-  type TxnError,
-  validateRelocation,
-} from './relocation.js';
+import type { Steps, TxnError } from '../bulk/txn-steps.js';
+import { atomicKeysMax, planOf, type Relocation, RelocationRun, validateRelocation } from './relocation.js';
 
 type Txn = Init<TxnRequest>;
 
@@ -101,7 +94,8 @@ function runAlone(model: Model, job: Relocation, mustBeAtomic = false) {
 
 function filled(keys: number, opsMax?: number): Model {
   const model = new Model(opsMax);
-  for (let i = 0; i < keys; i++) model.put(`a/${i}`, `first ${i}`, BigInt(i % 3));
+  // A key that is named after its lease would be that of a lock.
+  for (let i = 0; i < keys; i++) model.put(`a/${i}`, `first ${i}`, BigInt((3 - (i % 3)) % 3));
   return model;
 }
 
@@ -188,6 +182,20 @@ test('a reviewed run leaves a key alone that is created after its plan, at which
         isUntouched ? ['rejected', 0] : ['inSteps', keys],
       );
       deepEqual([model.under('a/').new, model.under('b/').new], ['unseen 0', undefined]);
+    }
+});
+
+test('a lock that is taken after the plan stays where it is, at whichever step', () => {
+  for (const keys of [3, 200])
+    for (let step = 0; step < 3; step++) {
+      const [model, job] = [filled(keys), jobOf('move')];
+      const plan = finish(planOf(job), (txn) => model.send(txn));
+      let sent = 0;
+      finish(new RelocationRun(job, plan).steps(false), (txn) => {
+        if (sent++ === step) model.put('a/jobs/7', '', 7n);
+        return model.send(txn);
+      });
+      deepEqual([model.under('a/')['jobs/7'], model.under('b/')['jobs/7']], [' 7', undefined]);
     }
 });
 

@@ -7,23 +7,25 @@
  *   `keepsNewer` by one that finds a later value there.
  * - A destination key is replaced only if the user has seen that version in the plan, if this run wrote it, or if it
  *   already has the same value and lease. With `keepsNewer`, it is replaced if it is older than its source.
+ * - A key of a lock is never moved, replaced or copied. A key of an index is not written, and a move deletes its source.
  * - With `onlyPlanned`, a source key that was created after the plan stays where it is.
  * - A value is put at the destination only while it is the source's current one, so the later revision is the later value.
  */
 import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import { endOfKey, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import type { Init } from '../../../base/message-table.js';
-import { keyChars, lockKeyOfPair } from '../../../diagnosis/locks.js';
+import { keyChars } from '../../../diagnosis/locks.js';
 import {
   type Compare,
   CompareCompareResult,
   CompareCompareTarget,
   type KeyValue,
-  type RangeRequest,
   type RequestOp,
   type TxnRequest,
   type TxnResponse,
 } from '../../../gen/api.js';
+import { lockNameOf, type ProtectedPair, protectionOf } from '../bulk/protection.js';
+import { lookUp, read, type Steps } from '../bulk/txn-steps.js';
 
 export interface Relocation {
   readonly kind: 'copy' | 'move';
@@ -36,32 +38,38 @@ export interface Relocation {
   readonly onlyPlanned?: boolean;
 }
 
-/** The errors after which a transaction is known to have changed nothing, and a different one may succeed. */
-export type TxnError = 'tooLarge' | 'leaseEnded';
-export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | TxnError>;
-
 export interface Plan {
   readonly keys: number;
   /** The revision at which the keys were counted. */
   readonly revision: number;
   /** The existing destination keys whose value or lease differs from their source's. */
-  readonly replaced: readonly (Pick<KeyValue, 'key' | 'modRevision'> & { readonly isNewer: boolean })[];
+  readonly replaced: readonly ReplacedKey[];
   /** Whether the entire job fits in one transaction on a server with the default limits. */
   readonly fitsOneTxn: boolean;
-  /** The locks and elections whose keys would be moved. Their holders would not notice the move. */
+  /** The locks and elections whose keys would be moved or replaced. The caller must not run such a plan. */
   readonly locks: readonly Bytes[];
+  /** The number of keys that take a lease with them. */
+  readonly leased: number;
+  /** The number of keys that are not written, because they belong to a lock or an index. */
+  readonly omitted: number;
+}
+
+export interface ReplacedKey extends Pick<KeyValue, 'key' | 'modRevision'> {
+  readonly isNewer: boolean;
+  /** What becomes of the lease that the key has now. */
+  readonly lease: 'none' | 'removed' | 'ofSource';
 }
 
 export type Outcome =
   | { readonly kind: 'atomic'; readonly revision: number }
   /** Nothing was changed. With `changed`, another client has overtaken the plan: see `#mayWrite`. */
-  | { readonly kind: 'rejected'; readonly reason: 'changed' | 'busy' | 'tooLarge' }
+  | { readonly kind: 'rejected'; readonly reason: 'changed' | 'lock' | 'busy' | 'tooLarge' }
   /** `left` counts the source keys that were not copied, or that still exist after a move. */
   | { readonly kind: 'inSteps'; readonly left: number; readonly skipped: readonly SkippedKey[] };
 
 export interface SkippedKey {
   readonly key: Bytes;
-  readonly reason: 'changed' | 'tooLarge';
+  readonly reason: 'changed' | 'lock' | 'tooLarge';
 }
 
 /** By default, a server accepts 128 comparisons. A move needs one for each key, and one for each of the two ranges. */
@@ -78,7 +86,8 @@ interface Item {
   readonly source: KeyValue;
   readonly key: Bytes;
   readonly existing: KeyValue | undefined;
-  /** True if `keepsNewer` protects the destination from being overwritten. */
+  readonly isOmitted: boolean;
+  /** True if the destination stays as it is, because the key is omitted or `keepsNewer` protects it. */
   readonly isKept: boolean;
 }
 
@@ -96,25 +105,38 @@ export const destinationOf = ({ from, to }: Relocation, key: Bytes): Bytes =>
 
 /** Plans a copy or a move. It only reads. */
 export function* planOf(job: Relocation): Steps<Plan> {
-  const [{ keys, revision }, existing] = [yield* countOf(job, job.from), yield* countOf(job, job.to)];
-  if (job.kind === 'copy' && keys > atomicKeysMax && existing.keys === 0)
-    return { keys, revision, replaced: [], fitsOneTxn: false, locks: [] };
+  const { keys, revision } = yield* countOf(job, job.from);
   const locks = new Map<string, Bytes>();
-  const replaced: Plan['replaced'][number][] = [];
-  let bytes = 0;
+  const replaced: ReplacedKey[] = [];
+  let [bytes, leased, omitted] = [0, 0, 0];
   for (let next: Cursor | undefined = firstPage(job); next !== undefined;) {
     const page: Page = yield* readPage(job, next);
     for (const item of page.items) {
+      const { key, source, existing } = item;
       bytes += bytesOf(item);
-      const lock = job.kind === 'move' ? lockKeyOfPair(item.source) : undefined;
-      if (lock !== undefined) locks.set(keyChars(lock.name), lock.name);
-      if (item.existing !== undefined && !isInSync(item))
-        replaced.push({ key: item.key, modRevision: item.existing.modRevision, isNewer: isNewer(item) });
+      const lock = brokenLockOf(job, item);
+      if (lock !== undefined) locks.set(keyChars(lock), lock);
+      if (item.isOmitted) omitted++;
+      else if (source.lease !== 0n) leased++;
+      if (existing === undefined || isInSync(item)) continue;
+      const lease = existing.lease === 0n ? 'none' : source.lease === 0n ? 'removed' : 'ofSource';
+      replaced.push({ key, modRevision: existing.modRevision, isNewer: isNewer(item), lease });
     }
     next = page.next;
   }
   const fitsOneTxn = keys <= atomicKeysMax && (keys === 1 || bytes <= txnBytesMax);
-  return { keys, revision, replaced, fitsOneTxn, locks: [...locks.values()] };
+  return { keys, revision, replaced, fitsOneTxn, locks: [...locks.values()], leased, omitted };
+}
+
+/** Whether a source key gets no counterpart at the destination. */
+export const isOmitted = (job: Relocation, source: ProtectedPair): boolean =>
+  protectionOf(source) === 'lock' || protectionOf({ ...source, key: destinationOf(job, source.key) }) === 'index';
+
+/** The name of the lock that would lose a key. */
+function brokenLockOf({ kind }: Relocation, item: Item): Bytes | undefined {
+  const lost = [kind === 'move' ? item.source : undefined, isInSync(item) ? undefined : item.existing];
+  const lockKey = lost.find((pair) => protectionOf(pair) === 'lock');
+  return lockKey && lockNameOf(lockKey);
 }
 
 /** Executes a plan. It overwrites the keys that the plan lists, so the caller must have the user's consent. */
@@ -146,7 +168,7 @@ export class RelocationRun {
     if (this.#job.onlyPlanned === true && (yield* hasNewKeys(this.#job, this.#plan)))
       return { kind: 'rejected', reason: 'changed' };
     const outcome: Outcome = this.#plan.fitsOneTxn ? yield* this.#atomic() : { kind: 'rejected', reason: 'tooLarge' };
-    const canSplit = outcome.kind === 'rejected' && outcome.reason !== 'changed' && this.#job.isPrefix;
+    const canSplit = outcome.kind === 'rejected' && ['busy', 'tooLarge'].includes(outcome.reason) && this.#job.isPrefix;
     return canSplit && !mustBeAtomic ? yield* this.#inSteps() : outcome;
   }
 
@@ -155,11 +177,12 @@ export class RelocationRun {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const page = yield* readPage(job, { key: job.from, limit: atomicKeysMax });
       if (page.next !== undefined) return { kind: 'rejected', reason: 'tooLarge' };
+      if (page.items.some((item) => brokenLockOf(job, item))) return { kind: 'rejected', reason: 'lock' };
       if (!page.items.every((item) => this.#mayWrite(item))) return { kind: 'rejected', reason: 'changed' };
       const result = yield this.#toSend(atomicTxn(job, page));
       if (result === 'tooLarge') return { kind: 'rejected', reason: 'tooLarge' };
       if (result === 'leaseEnded' || !(result.succeeded || this.#isDry)) continue;
-      this.done = page.items.length;
+      this.done = writtenCount(page.items);
       return { kind: 'atomic', revision: revisionOf(result) };
     }
     return { kind: 'rejected', reason: 'busy' };
@@ -185,11 +208,12 @@ export class RelocationRun {
   /** Returns true if the item must be written. Otherwise records it as done or skipped. */
   #triage(item: Item, pass: number): boolean {
     if (this.#job.kind === 'copy' && isInSync(item)) {
-      if (pass === 1) this.done++;
+      if (pass === 1) this.done += writtenCount([item]);
       return false;
     }
-    if (!this.#mayWrite(item)) this.#skipped.push({ key: item.source.key, reason: 'changed' });
-    return this.#mayWrite(item);
+    const reason = brokenLockOf(this.#job, item) ? 'lock' : this.#mayWrite(item) ? undefined : 'changed';
+    if (reason !== undefined) this.#skipped.push({ key: item.source.key, reason });
+    return reason === undefined;
   }
 
   *#write(items: readonly Item[]): Steps<void> {
@@ -199,11 +223,11 @@ export class RelocationRun {
     const sent = items.map((item) => (bytesOf(item) <= this.#acceptedBytesMax ? withoutValue(item) : item));
     const result = yield this.#toSend({ success: sent.map((item) => ({ requestTxn: keyTxn(this.#job, item) })) });
     if (typeof result !== 'string' && this.#isDry) {
-      this.done += items.length;
+      this.done += writtenCount(items);
       this.#acceptedBytesMax = Math.max(this.#acceptedBytesMax, ...items.map(bytesOf));
     } else if (typeof result !== 'string') {
       const written = items.filter((_, i) => result.responses[i]?.responseTxn?.succeeded === true);
-      this.done += written.filter((item) => !this.#isOurWrite(item)).length;
+      this.done += writtenCount(written.filter((item) => !this.#isOurWrite(item)));
       this.#conflicts += items.length - written.length;
       // If nothing was written, the response has the revision of another client's write.
       if (written.length > 0) this.#ownRevisions.add(revisionOf(result));
@@ -235,6 +259,8 @@ export class RelocationRun {
 
 const isInSync = ({ source, existing, isKept }: Item): boolean =>
   isKept || (existing !== undefined && existing.lease === source.lease && equalBytes(existing.value, source.value));
+
+const writtenCount = (items: readonly Item[]): number => items.filter((item) => !item.isOmitted).length;
 
 const isNewer = ({ source, existing }: Omit<Item, 'isKept'>): boolean =>
   (existing?.modRevision ?? 0) > source.modRevision;
@@ -308,21 +334,15 @@ function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
   const { kvs = [], more = false } = result.responses[0]?.responseRange ?? {};
   const mapped = kvs.map((source) => ({ source, key: destinationOf(job, source.key) }));
   const existing = yield* lookUp(mapped.map(({ key }) => key));
-  const found = mapped.map((item, i) => ({ ...item, existing: existing[i] }));
-  const items = found.map((item) => ({ ...item, isKept: job.keepsNewer === true && isNewer(item) }));
+  const found = mapped.map((item, i) => ({ ...item, existing: existing[i], isOmitted: isOmitted(job, item.source) }));
+  const items = found.map((item) => ({
+    ...item,
+    isKept: item.isOmitted || (job.keepsNewer === true && isNewer(item)),
+  }));
   const last = more ? kvs.at(-1) : undefined;
   const fitting = Math.floor((items.length * txnBytesMax) / items.reduce((bytes, item) => bytes + bytesOf(item), 1));
   const next = last && { key: endOfKey(last.key), limit: Math.max(1, Math.min(fitting, 4 * limit, pageKeysMax)) };
   return { items, revision: revisionOf(result), next };
-}
-
-export function* lookUp(keys: readonly Bytes[], fields: Init<RangeRequest> = {}): Steps<(KeyValue | undefined)[]> {
-  if (keys.length === 0) return [];
-  const ranges = keys.map((key) => ({ requestRange: { ...fields, key } }));
-  const result = keys.length === 1 ? yield* read(ranges) : yield { success: ranges };
-  if (typeof result !== 'string') return result.responses.map(({ responseRange }) => responseRange?.kvs[0]);
-  const half = keys.length >> 1;
-  return [...(yield* lookUp(keys.slice(0, half), fields)), ...(yield* lookUp(keys.slice(half), fields))];
 }
 
 function* countOf(job: Relocation, key: Bytes): Steps<Pick<Plan, 'keys' | 'revision'>> {
@@ -335,25 +355,4 @@ function* hasNewKeys(job: Relocation, { revision, keys }: Plan): Steps<boolean> 
   const request = { ...rangeOf(job, job.from), minCreateRevision: revision + 1, keysOnly: true, limit: 1 };
   const { kvs = [], count = 0 } = (yield* read([{ requestRange: request }])).responses[0]?.responseRange ?? {};
   return kvs.length > 0 || count > keys;
-}
-
-function* read(success: readonly Init<RequestOp>[]): Steps<TxnResponse> {
-  const result = yield { success };
-  if (typeof result === 'string')
-    throw Object.assign(new Error('a key or value is too large to read'), { code: 'E2BIG' });
-  return result;
-}
-
-/** Executes the steps. `send` rejects with the server's error. */
-export async function runSteps<T>(steps: Steps<T>, send: (txn: Init<TxnRequest>) => Promise<TxnResponse>): Promise<T> {
-  let step = steps.next();
-  while (!step.done) step = steps.next(await send(step.value).catch(txnErrorOf));
-  return step.value;
-}
-
-function txnErrorOf(cause: unknown): TxnError {
-  const text = cause instanceof Error ? cause.message : '';
-  if (/too many operations|request is too large|larger than max/.test(text)) return 'tooLarge';
-  if (text.includes('requested lease not found')) return 'leaseEnded';
-  throw cause;
 }

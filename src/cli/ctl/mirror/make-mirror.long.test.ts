@@ -87,6 +87,24 @@ for (const prefix of ['app/', '']) {
   });
 }
 
+test('without its checkpoint, a mirror fails after a compaction even if all values have changed', async (t) => {
+  const { from, to, start } = await setUp(t, '');
+  for (const key of ['nodes/a', 'nodes/retired']) await to.etcd.put(key, 'beat 1');
+  await from.etcd.compact((await from.etcd.put('nodes/a', 'beat 2')).revision);
+  const { code, err } = await Promise.race([start().ended, sleep(30_000, { code: 0, err: '' }, { ref: false })]);
+  deepEqual([code, /no checkpoint\n.*\n {2}nodes\/retired\n/.test(err)], [1, true]);
+});
+
+test('a mirror invalidates an index outside its range, and says when it removes a lease', async (t) => {
+  const { from, to, start } = await setUp(t, 'app/');
+  const users = to.etcd.collection('app/', undefined, { indexes: { name: { by: (name: string) => name } } });
+  await users.put('a', 'old', { ttlSeconds: 600 });
+  await users.buildIndexes();
+  for (const key of ['app/a', 'app/b']) await from.etcd.put(key, '"ada"');
+  match((await start().until(['app/a', 'app/b'])).err, /overwrites app\/a, which loses its lease/);
+  equal(await users.countBy('name', 'ada'), 2);
+});
+
 test('the checkpoint of an idle prefix keeps up with compactions', async (t) => {
   const { from, start } = await setUp(t, 'app/');
   await from.etcd.put('app/a', '1');

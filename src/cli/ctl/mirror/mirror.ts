@@ -9,6 +9,7 @@ import { Backoff } from '../../../client/retry.js';
 import { type Event, EventEventType, type KeyValue, kvService, type ResponseHeader } from '../../../gen/api.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { badArguments, exitCode, Failure, goErrorText } from '../failure.js';
+import { invalidatingIndexes } from '../index-check.js';
 import { pairsUnder } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from '../watch/response-watch.js';
@@ -58,10 +59,15 @@ export class Mirror {
     };
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
     this.#target = target;
+    const untimed: Pick<Channel, 'call'> = {
+      call: (method, request) => target.call(method, request, { timeoutMs: 0 }),
+    };
+    // The indexes of a collection with a longer prefix lie in the mirrored range, and arrive with their records.
+    const guarded = targetPrefix.length > 0 ? invalidatingIndexes(untimed, targetPrefix.length) : target;
     const writes = this.#withRetries({
       call: async (method, request, options) => {
         await this.#claim?.hold();
-        const response = await target.call(method, request, options);
+        const response = await guarded.call(method, request, options);
         this.#writeRevision = (response as { header?: ResponseHeader }).header?.revision ?? 0;
         return response;
       },
@@ -158,7 +164,9 @@ export class Mirror {
   async #copyPage(page: readonly KeyValue[], { state, isDestinationEmpty }: Start): Promise<void> {
     const pairs = page.filter(({ modRevision }) => isCopied(state, modRevision));
     for (const pair of pairs) this.#progress?.read(pair);
-    for (const pair of isDestinationEmpty ? pairs : await missingPairs(this.route, pairs))
+    const onLeased = (key: Bytes) =>
+      this.#session.output.err(`Warning: the mirror overwrites ${visibleText(key)}, which loses its lease.\n`);
+    for (const pair of isDestinationEmpty ? pairs : await missingPairs(this.route, pairs, onLeased))
       await (this.#mayFeedItself ? this.#send([this.#put(pair)]) : this.#writer.add(this.#put(pair)));
   }
 

@@ -1,0 +1,104 @@
+// Proves: no transaction of a tool leaves an index marked as built that lacks a record, whenever a build begins or ends,
+// and the search finds exactly the collections that hold a key.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { text, utf8 } from '../../../base/bytes.js';
+import { kvService } from '../../../gen/api.js';
+import { BatchWriter } from '../batch-writer.js';
+import { forSeedsInTurn, ModelCluster } from './fixtures/model-cluster.js';
+import { tokenKeyOf } from './index-finder.js';
+import { IndexGuard } from './index-guard.js';
+
+const tokenOf = (collection: string) => text(tokenKeyOf(collection));
+const put = (key: string, value = '{}') => ({ key: utf8(key), put: { value: utf8(value) } });
+
+function guardOf(model: ModelCluster, around?: Parameters<ModelCluster['callerFor']>[1]) {
+  const caller = model.callerFor('tool', around);
+  const guard = new IndexGuard((txn) => caller.call(kvService.txn, txn));
+  return { guard, writer: new BatchWriter(guard.around(caller), () => {}) };
+}
+
+const entriesOf = (model: ModelCluster, collection: string, name: string) =>
+  [...model.pairs]
+    .filter(([key]) => key.startsWith(collection))
+    .map(([key, { value }]) => `${tokenOf(collection)}${name}/${text(value)}/${key.slice(collection.length)}`);
+
+/** The client's build, one request at a time. */
+function* build(model: ModelCluster, collection: string, name: string): Generator<void> {
+  const token = tokenOf(collection);
+  if (!model.pairs.has(token)) model.write('client', token, '');
+  const created = model.pairs.get(token)?.createRevision;
+  const entries = entriesOf(model, collection, name);
+  yield;
+  for (const entry of entries) if (!model.pairs.has(entry)) model.write('client', entry, '');
+  yield;
+  if (model.pairs.get(token)?.createRevision !== created) return;
+  for (const key of [token + name, token]) model.write('client', key, '');
+}
+
+test('a marked index has all records after each transaction', async () => {
+  let marked = 0;
+  await forSeedsInTurn(60, async (random) => {
+    const model = new ModelCluster();
+    model.opsMax = random.pick([128, 24]);
+    const [collections, names] = [
+      ['a/', 'b:', 'c/d/'],
+      ['x', 'x-2', 'y'],
+    ];
+    const builds: Generator<void>[] = [];
+    const { writer } = guardOf(model, (request) => {
+      if (random.oneIn(3)) builds.push(build(model, random.pick(collections), random.pick(names)));
+      for (const each of builds) for (let steps = random.below(4); steps > 0; steps--) each.next();
+      const response = request();
+      for (const collection of collections)
+        for (const name of names.filter((each) => model.pairs.has(tokenOf(collection) + each))) {
+          marked++;
+          for (const entry of entriesOf(model, collection, name)) ok(model.pairs.has(entry), `${entry} is missing`);
+        }
+      return response;
+    });
+    for (let batch = 0; batch < 8; batch++) {
+      const keys = Array.from({ length: 1 + random.below(20) }, () => random.pick(collections) + random.below(30));
+      await writer.send(
+        [...new Set(keys)].map((key) => ({
+          ...put(key, `${batch}`),
+          modRevision: model.pairs.get(key)?.modRevision ?? 0,
+        })),
+      );
+    }
+  });
+  ok(marked > 0);
+});
+
+test('collections are found whatever their prefixes end in, and no others', async () => {
+  await forSeedsInTurn(40, async (random) => {
+    const model = new ModelCluster();
+    const word = (lengthMax: number) =>
+      Array.from({ length: 1 + random.below(lengthMax) }, () => random.pick([...'aaab/!'])).join('');
+    for (let count = random.pick([0, 50, 400]); count > 0; count--) model.write('client', word(12), '1');
+    const collections = new Set(Array.from({ length: 6 }, () => word(7)));
+    for (const collection of collections) model.write('client', `${tokenOf(collection)}name`, '');
+    const keys = Array.from({ length: random.pick([1, 5, 200]) }, () => word(12));
+    const { indexed, unchecked } = await guardOf(model).guard.check(keys.map((key) => put(key)));
+    const expected = [...collections].filter((prefix) => keys.some((key) => key.startsWith(prefix)));
+    deepEqual([indexed.map(text).sort(), unchecked], [expected.sort(), []]);
+  });
+});
+
+test('values that are not JSON, and deletions of records, cost no request and keep the index', async () => {
+  const model = new ModelCluster();
+  Array.from(build(model, 'a/', 'x'));
+  await guardOf(model).writer.send([put('a/text', 'plain'), { key: utf8('a/gone'), put: undefined }]);
+  deepEqual([model.requests, model.pairs.has('a#index/x')], [1, true]);
+  await guardOf(model).writer.send([{ key: utf8('a#index/x/1/gone'), put: undefined }]);
+  equal(model.pairs.has('a#index/x'), false);
+});
+
+test("another program's keys in the place of an index are kept", async () => {
+  const model = new ModelCluster();
+  for (const key of ['page#index/', 'page#index/top']) model.write('client', key, 'text');
+  const { guard, writer } = guardOf(model);
+  deepEqual((await guard.check([put('page/1')])).indexed, []);
+  await writer.send([put('page/1')]);
+  deepEqual([...model.pairs.keys()], ['page#index/', 'page#index/top', 'page/1']);
+});

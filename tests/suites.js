@@ -665,6 +665,13 @@ export const suites = [
       "quoratectl's own commands and make-mirror work, also against etcd, in a terminal, and unattended through an outage",
   },
   {
+    name: 'undo',
+    commands: [nodeTest('tests/e2e/undo.test.ts')],
+    needs: ['go', 'script'],
+    proves:
+      'the guide to undo works with TLS and users, and an undo works on etcd, and on 100,000 keys beside a writer',
+  },
+  {
     name: 'screens',
     commands: [['tests/differential/ctl/screens.js']],
     needs: ['script'],

@@ -125,7 +125,7 @@ export const rules = [
   rule(
     'quoratectl',
     'src/cli/ctl/ src/cli/migrate/ src/cli/reconcile/',
-    `ctl v2 drain operators screens quotas diagnosis etcd-e2e etcd-common documents procedures replacement replicas
+    `ctl v2 drain operators undo screens quotas diagnosis etcd-e2e etcd-common documents procedures replacement replicas
      moving utl guards certificates upgrade backup* dashboard kubernetes-objects platform ${deployed}`,
   ),
   rule(
@@ -154,6 +154,7 @@ export const rules = [
   ),
   rule('the manual', 'docs/ README*.md tools/docs/', 'examples documents packages installs long'),
   rule('a guide that runs as a test', 'docs/how-to/settings.md', 'operators'),
+  rule('the guide to undo', 'docs/how-to/undo.md', 'undo'),
   rule('examples in other languages', 'docs/how-to/languages.md', 'languages'),
   rule('the guide to patterns', 'docs/how-to/patterns.md', 'operators'),
   rule('the site', 'site/ tools/site/ tools/docs/ docs/ README*.md', 'site'),

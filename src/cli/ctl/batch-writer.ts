@@ -13,9 +13,11 @@ export interface Write {
   readonly modRevision?: number | undefined;
   /** The new value, or undefined to delete the key. */
   readonly put: { readonly value: Bytes; readonly lease?: bigint } | undefined;
+  /** If the value fits no transaction, the outcome is `tooLarge`. By default, `modRevision` is then checked by a read. */
+  readonly isStrict?: boolean;
 }
 
-export type WriteOutcome = 'written' | 'conflict' | 'leaseEnded';
+export type WriteOutcome = 'written' | 'conflict' | 'leaseEnded' | 'tooLarge';
 
 export class BatchWriter {
   readonly #caller: Pick<Caller, 'call'>;
@@ -81,11 +83,13 @@ export class BatchWriter {
     try {
       const isWritten = await this.#caller.call(kvService.txn, txnOf(write)).then(
         ({ succeeded }) => succeeded,
-        (cause: unknown) => (isTooLarge(cause) ? this.#sendWithoutTxn(write) : Promise.reject(cause)),
+        (cause: unknown) =>
+          isTooLarge(cause) && !write.isStrict ? this.#sendWithoutTxn(write) : Promise.reject(cause),
       );
       return isWritten ? 'written' : 'conflict';
     } catch (cause) {
       if (cause instanceof EtcdError && cause.is('leaseNotFound')) return 'leaseEnded';
+      if (isTooLarge(cause) && write.isStrict) return 'tooLarge';
       throw isTooLarge(cause) ? new Failure(`${visibleText(write.key)}: ${goErrorText(cause)}`, exitCode.error) : cause;
     }
   }

@@ -1,4 +1,4 @@
-/** Asks the user before a command does what cannot be undone. */
+/** Asks the user before a command does what is hard to take back. */
 import { exitCode, Failure } from './failure.js';
 import type { Session } from './session.js';
 import { readLine } from './stdin.js';

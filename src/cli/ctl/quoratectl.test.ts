@@ -205,6 +205,10 @@ test('history and diff tell what has changed', async () => {
   const changed = '- story/a  one\n+ story/a  two\n';
   equal(await out('diff', `${revision}`, `${revision + 1}`, '--prefix', 'story/'), changed);
   equal((await run('diff', `${revision}`, `${revision}`)).code, 0);
+  for (const now of ['now', '--time=0s'])
+    equal(await out('diff', now, `${revision}`, '--prefix=story/a'), '+ story/a  one\n');
+  match((await run('diff', 'yesterday')).err, /"yesterday" is not a time such as/);
+  equal(await out('export', 'story/', `--rev=${revision}`), '{"key":"story/a","value":"one"}\n');
 });
 
 test('history dates each change, and get reads a key as it was then', async () => {

@@ -49,6 +49,7 @@ import { txnCommand } from './kv/txn.js';
 import { leaseCommand } from './lease/lease.js';
 import { makeMirrorCommand } from './mirror/make-mirror.js';
 import { offlineArguments } from './offline-commands.js';
+import { undoCommand } from './undo/undo.js';
 import { watchCommand } from './watch/watch.js';
 
 export const quoratectl: Command = {
@@ -95,6 +96,7 @@ export const quoratectl: Command = {
     importCommand,
     historyCommand,
     diffCommand,
+    undoCommand,
     backupCommand,
     configCommand,
     doctorCommand,

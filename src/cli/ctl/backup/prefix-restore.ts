@@ -61,7 +61,7 @@ export class PrefixRestore {
   constructor(session: Session) {
     this.#session = session;
     this.#writer = new BatchWriter(invalidatingIndexes(session.bulkCaller()), (write, outcome) =>
-      this.#count(outcome === 'written' ? actionOf(write) : outcome),
+      this.#count(outcome === 'written' ? actionOf(write) : outcome === 'leaseEnded' ? outcome : 'conflict'),
     );
   }
 

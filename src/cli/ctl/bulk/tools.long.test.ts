@@ -66,6 +66,7 @@ async function requireIndexed(prefix: string): Promise<void> {
 /** Each way puts the record `ada` back, which existed at the revision. */
 const ways: Record<string, (prefix: string, revision: number) => ReturnType<typeof ctl>> = {
   restore: (prefix, revision) => restore(prefix, revision),
+  undo: (prefix, revision) => ctl('undo', prefix, `--rev=${revision}`, '--yes'),
   import: (prefix) => ctl('import', fileOf({ 'elsewhere/1': '1', [`${prefix}ada`]: ada })),
   cp: (prefix) => etcd.put('spare', ada).then(() => ctl('cp', 'spare', `${prefix}ada`)),
   mv: (prefix) => etcd.put('spares/ada', ada).then(() => ctl('mv', '--prefix', 'spares/', prefix)),

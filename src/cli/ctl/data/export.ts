@@ -8,6 +8,7 @@ import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { inSession } from '../session.js';
 import { pairLine } from './pair-line.js';
+import { pastFlags, pastRevision } from './past-revision.js';
 
 /** Limits the size of one write, because a page of large values can take gigabytes once it is escaped. */
 const linesPerWrite = 32;
@@ -20,11 +21,12 @@ export const exportCommand: Command = {
 $ quoratectl export config/ > config.jsonl`,
   group: groups.keyValue,
   isExtension: true,
-  flags: [],
+  flags: pastFlags('export the keys as of'),
   run: inSession(async (session) => {
     const [prefix = ''] = session.args;
     if (session.args.length > 1) throw badArguments('export takes at most one prefix');
-    for await (const { kvs } of pagesOf(paced(await session.channel()), keyRange([prefix], true, false), {}))
+    const request = { ...keyRange([prefix], true, false), revision: (await pastRevision(session)) ?? 0 };
+    for await (const { kvs } of pagesOf(paced(await session.channel()), request, {}))
       for (let at = 0; at < kvs.length; at += linesPerWrite) {
         session.print(kvs.slice(at, at + linesPerWrite).map(pairLine));
         await session.output.drained?.();

@@ -10,12 +10,9 @@ import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { revisionAt, unsupportedText, writesOf } from '../kv/write-history.js';
 import { inSession, type Session } from '../session.js';
-import { cancellationOf, ResponseWatch } from '../watch/response-watch.js';
 import { briefValue, fieldLines, isSecret, showSecretsFlag } from './kubernetes.js';
 import { jsonField } from './pair-line.js';
-
-/** How often to repeat the progress request, which a member ignores until it has sent all past events. */
-const progressIntervalMs = 50;
+import { pastEvents } from './past-events.js';
 
 export const historyCommand: Command = {
   use: 'history <key>',
@@ -35,8 +32,11 @@ export const historyCommand: Command = {
     if (session.isHex) throw badArguments('history does not support --hex: -w json encodes binary data as base64');
     const afterRevision = session.isGiven('since') ? (await revisionAt(session, 'since')).minRevision : 0;
     const format = session.format === 'json' ? jsonLine : simpleLines;
-    for await (const change of withWrites(session, eventsOf(session, key, afterRevision)))
-      session.print(format(change, session));
+    const request = { ...keyRange([key], session.isOn('prefix'), false), prevKv: true };
+    const onCompacted = (revision: number) =>
+      session.output.err(`Changes before revision ${revision} were compacted.\n`);
+    const events = pastEvents(await session.channel(), request, { afterRevision, onCompacted });
+    for await (const change of withWrites(session, events)) session.print(format(change, session));
   }),
 };
 
@@ -93,35 +93,6 @@ async function* withWrites(session: Session, batches: AsyncIterable<readonly Eve
       if (isSupported && writes === undefined) session.output.err(`Warning: ${unsupportedText}.\n`);
       isSupported = writes !== undefined;
       yield* events.map((event, position) => ({ event, write: writes?.[position] ?? unknownWrite }));
-    }
-  }
-}
-
-async function* eventsOf(session: Session, key: string, afterRevision: number): AsyncGenerator<readonly Event[]> {
-  const range = keyRange([key], session.isOn('prefix'), false);
-  const channel = await session.channel();
-  // Start at a revision that exists, because a watch that starts in the future reports no progress.
-  let startRevision = Math.max(1, afterRevision);
-  for (;;) {
-    const watch = new ResponseWatch(channel, { ...range, startRevision, prevKv: true });
-    const progressTimer = setInterval(() => watch.requestProgress(), progressIntervalMs);
-    try {
-      const response = await watch.next();
-      if (response !== undefined && response.compactRevision > 0) {
-        startRevision = response.compactRevision;
-        session.output.err(`Changes before revision ${startRevision} were compacted.\n`);
-        continue;
-      }
-      // A progress notification, which has no events, marks the end of the history.
-      for (let next = response; next !== undefined; next = await watch.next()) {
-        if (next.canceled) throw cancellationOf(next);
-        if (next.events.length === 0) return;
-        yield next.events.filter(({ kv }) => (kv?.modRevision ?? 0) > afterRevision);
-      }
-      return;
-    } finally {
-      clearInterval(progressTimer);
-      watch.close();
     }
   }
 }

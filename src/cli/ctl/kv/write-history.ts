@@ -1,4 +1,4 @@
-/** Asks the cluster when revisions were written, and by whom, for `history` and `get --time`. */
+/** Asks the cluster when revisions were written, and by whom, for `history`, `undo` and `--time`. */
 import { writesRequest } from '../../../base/write-times.js';
 import { EtcdError } from '../../../client/errors.js';
 import { historyService, type RevisionAtResponse, type WriteInfo } from '../../../gen/api.js';
@@ -24,19 +24,36 @@ export async function writesOf(
 }
 
 /** Looks up the time that `flag` gives. */
-export async function revisionAt(
+export const revisionAt = (session: Session, flag: string) => lookUpTime(session, `--${flag}`, session.text(flag));
+
+/** Returns the revision that was current at a time, and prints it to standard error. `name` stands for it in errors. */
+export async function revisionOfTime(session: Session, name: string, word: string): Promise<number> {
+  const { revision, minRevision, time } = await lookUpTime(session, name, word);
+  if (revision === 0) {
+    const hint =
+      minRevision > 0
+        ? `It was ${minRevision} or a later one.`
+        : 'It is before a compaction or the first recorded write, or the clock of the member was set back.';
+    throw new Failure(`the revision at ${time} is unknown\nHint: ${hint}`, exitCode.error);
+  }
+  session.output.err(`Reading revision ${revision}, which was current at ${time}.\n`);
+  return revision;
+}
+
+async function lookUpTime(
   session: Session,
-  flag: string,
+  name: string,
+  word: string,
 ): Promise<RevisionAtResponse & { readonly time: string }> {
-  const timeMs = parseTimeMs(session.text(flag), Date.now());
-  if (!timeMs.ok) throw badArguments(`--${flag}: ${timeMs.why}`);
-  session.output.err(localTimeNote(session.text(flag)));
+  const timeMs = parseTimeMs(word, Date.now());
+  if (!timeMs.ok) throw badArguments(`${name}: ${timeMs.why}`);
+  session.output.err(localTimeNote(word));
   try {
     const found = await session.call(historyService.revisionAt, { timeMs: timeMs.value });
     return { ...found, time: new Date(timeMs.value).toISOString() };
   } catch (cause) {
     throw isUnimplemented(cause)
-      ? new Failure(`cannot use --${flag}, because ${unsupportedText}`, exitCode.error)
+      ? new Failure(`cannot use ${name}, because ${unsupportedText}`, exitCode.error)
       : cause;
   }
 }

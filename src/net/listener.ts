@@ -54,7 +54,7 @@ export interface ListenerOptions {
   readonly reusePort?: boolean;
   /** If true, the listener does not keep the process alive. */
   readonly isBackground?: boolean;
-  /** If true, the port is not for clients. Its handshakes pass theirs, and its server has no budget. */
+  /** If true, the port is not for clients. Its handshakes wait apart from theirs, and its server has no budget. */
   readonly isPriority?: boolean;
   /** The most connections that one turn accepts on each port. */
   readonly acceptsAtOnce?: number;
@@ -128,7 +128,7 @@ export class Listener {
     this.#options = options;
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs ?? 10_000;
     this.#turn = options.turn ?? new Turn();
-    this.#setupKind = options.isPriority === true ? 'small' : 'handshake';
+    this.#setupKind = options.isPriority === true ? 'peerHandshake' : 'handshake';
     this.#sniffer = new ProtocolSniffer(pacerOf(this.#turn), this.#setupKind);
   }
 

@@ -26,8 +26,7 @@ function slowClock(t: TestContext, stepMs = 0.5): void {
   t.after(() => Reflect.deleteProperty(performance, 'now'));
 }
 
-async function start(t: TestContext, scheme: 'http' | 'https', count: number) {
-  const turn = new Turn();
+async function start(t: TestContext, scheme: 'http' | 'https', count: number, turn = new Turn()) {
   const listener = listenerWith({ turn, handshakeTimeoutMs: 1e6 });
   const served = { total: 0 };
   const hash = buffered(({ body }, respond) => {
@@ -162,4 +161,20 @@ test('a handshake that has started ends without waiting for the starts of a crow
     underWayMax = Math.max(underWayMax, answered - (sockets.length - listener.unfinishedHandshakes));
   }
   ok(underWayMax <= 60, `${underWayMax} answered handshakes were waiting to end`);
+});
+
+test("a crowd of handshakes on the peer port does not hold up a client's small request", async (t) => {
+  const turn = new Turn();
+  const peers = listenerWith({ turn, isPriority: true, handshakeTimeoutMs: 1e6 });
+  peers.serve({ grpc: setUp().server });
+  const port = Number(new URL(await open(peers, 'https', ofServer)).port);
+  const crowd = Array.from({ length: 100 }, () => connect({ port, host: '127.0.0.1' }));
+  while (peers.connections < crowd.length) await new Promise(setImmediate);
+  const { sockets, served } = await start(t, 'http', 1, turn);
+  slowClock(t, 6);
+  for (const socket of crowd) secure(socket).on('error', () => {});
+  while (peers.unfinishedHandshakes === crowd.length) await new Promise(setImmediate);
+  for (const socket of sockets) socket.write('GET / HTTP/1.1\r\nHost: h\r\n\r\n');
+  while (served.total === 0) await new Promise(setImmediate);
+  ok(peers.unfinishedHandshakes > crowd.length / 2, `${peers.unfinishedHandshakes} handshakes were left`);
 });

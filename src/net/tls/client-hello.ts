@@ -1,5 +1,7 @@
 /**
- * Recognizes a browser by its TLS ClientHello. Browsers add meaningless values, so that servers stay tolerant of new
+ * Reads a TLS ClientHello for its length, and to recognize a browser.
+ *
+ * Browsers add meaningless values, so that servers stay tolerant of new
  * ones: Chromium and Safari a reserved cipher suite (RFC 8701), and Firefox a dummy Encrypted Client Hello. OpenSSL, Go
  * and Java send neither by default.
  *
@@ -23,4 +25,18 @@ export function isBrowserHello(bytes: Buffer): boolean {
   for (let at = compressionAt + 3 + (bytes[compressionAt] ?? 0); at < end; at += 4 + uint16At(at + 2))
     if (uint16At(at) === encryptedClientHello) return true;
   return false;
+}
+
+/** A post-quantum hello with a session ticket takes about a quarter of this. Go accepts 64 KiB. */
+export const helloBytesMax = 16_384;
+/** The header of a record, and that of the handshake message in it. */
+const headBytes = 9;
+
+/**
+ * Returns how much a client has announced or sent before any response, or undefined if more bytes are needed to tell.
+ * What is not TLS counts as nothing, because OpenSSL rejects it at once.
+ */
+export function helloLengthOf(first: Buffer): number | undefined {
+  if (first[0] !== tlsHandshake) return 0;
+  return first.length < headBytes ? undefined : Math.max(first.length, headBytes + first.readUIntBE(6, 3));
 }

@@ -5,10 +5,12 @@
  * waits for the pacer, because Node's timeout runs from then on.
  *
  * Node gets a connection only once its first bytes are here. It then reads through buffers of at most 16 KiB. Otherwise
- * it would allocate 64 KiB or twice that, and keep them until the connection closes.
+ * it would allocate 64 KiB or twice that, and keep them until the connection closes. A longer ClientHello is refused,
+ * because Node and OpenSSL would each keep that much.
  */
 import { X509Certificate } from 'node:crypto';
 import { Socket } from 'node:net';
+import { performance } from 'node:perf_hooks';
 import { createServer, type Server, TLSSocket } from 'node:tls';
 import type { InputKind, InputPacer } from '../../wire/transit/input-pacer.js';
 import type { FileBacked } from '../file-backed.js';
@@ -17,6 +19,7 @@ import { connectionInfoOf, setCommonName } from '../socket-info.js';
 import { Turn } from '../turn.js';
 import { checkRemoteAddress } from './certificate-hosts.js';
 import { allowListOf, type CertificateRules, checkChain, Revocations, type VerifyResult } from './certificate-rules.js';
+import { helloBytesMax, helloLengthOf } from './client-hello.js';
 import { presentedChains } from './presented-chain.js';
 import { reloadingContext, type TlsContext } from './secure-context.js';
 import { forgetSecret, rawSocketOf, recordSecret, sendAlert } from './tls-alert.js';
@@ -52,8 +55,8 @@ export interface HandshakeOptions {
   readonly kind?: InputKind;
 }
 
-/** What a start counts as. It cannot be measured, because Node handles the ClientHello in the next tick. */
-const startMs = 0.5;
+const startMsMin = 0.5;
+const tooLongText = `tls: ClientHello is longer than ${helloBytesMax} bytes`;
 
 export class Handshakes {
   readonly #server: Server;
@@ -70,6 +73,8 @@ export class Handshakes {
   readonly #inProgress = new Set<Socket>();
   readonly #pacer: InputPacer;
   readonly #kind: InputKind;
+  /** What the last start took. The pacer cannot measure one, because Node handles the ClientHello in the next tick. */
+  #startMs = startMsMin;
 
   /** Throws if the settings contradict each other, if a file cannot be read, or if this Node cannot serve TLS. */
   constructor(tls: TlsSettings, options: HandshakeOptions, events: HandshakeEvents) {
@@ -119,23 +124,35 @@ export class Handshakes {
       if (this.#inProgress.delete(socket))
         this.#reject(socket, { error: socket.errored === null ? 'EOF' : tlsErrorText(socket.errored) });
     };
-    socket.once('close', onClose).once('readable', () => {
-      if (socket.readableLength === 0) return void socket.destroy();
+    let first: Buffer = Buffer.alloc(0);
+    const onReadable = () => {
+      const chunk: Buffer | null = socket.read();
+      if (chunk === null) return void socket.destroy();
+      first = Buffer.concat([first, chunk]);
+      const length = helloLengthOf(first);
+      if (length === undefined) return;
+      if (length > helloBytesMax) return void socket.destroy(new Error(tooLongText));
       clearTimeout(timer);
-      socket.off('close', onClose);
-      const serve = () => {
-        this.#start(socket);
-        return startMs;
-      };
-      this.#pacer.enqueue(this.#kind, { serve });
-    });
+      socket.off('close', onClose).off('readable', onReadable).unshift(first);
+      this.#pacer.enqueue(this.#kind, { serve: () => this.#start(socket) });
+    };
+    socket.once('close', onClose).on('readable', onReadable);
   }
 
-  #start(socket: Socket): void {
+  /** Returns the time that the start counts as. */
+  #start(socket: Socket): number | undefined {
     if (socket.destroyed) return void this.#inProgress.delete(socket);
+    if (socket.readableLength > helloBytesMax) {
+      this.#inProgress.delete(socket);
+      return void this.#reject(socket, { error: tooLongText });
+    }
     // Set the context directly, because Node's `setSecureContext` accepts only options.
     Reflect.set(this.#server, '_sharedCreds', this.#context.value.secureContext);
+    let beganMs = 0;
+    process.nextTick(() => (beganMs = performance.now()));
     this.#server.emit('connection', socket);
+    process.nextTick(() => (this.#startMs = Math.max(startMsMin, performance.now() - beganMs)));
+    return this.#startMs;
   }
 
   /**

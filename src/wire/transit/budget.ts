@@ -79,7 +79,8 @@ export class TransitBudget {
   readonly #memoryLimitBytes: () => number;
   #limitBytes = 0;
   #narrowMsLeft = 0;
-  #tickedMs: number | undefined;
+  /** The time of the last tick. */
+  tickedMs: number | undefined;
 
   constructor(
     memoryLimitBytes = () => Number.POSITIVE_INFINITY,
@@ -114,8 +115,8 @@ export class TransitBudget {
 
   /** Follows the memory limit, and makes stalled holders give way. Must be called several times a second. */
   tick(nowMs: number): void {
-    const elapsedMs = Math.min(nowMs - (this.#tickedMs ?? nowMs), tickMsMax);
-    this.#tickedMs = nowMs;
+    const elapsedMs = Math.min(nowMs - (this.tickedMs ?? nowMs), tickMsMax);
+    this.tickedMs = nowMs;
     this.#narrowMsLeft = this.isTight ? narrowMs : this.#narrowMsLeft - elapsedMs;
     this.#resize();
     for (const lane of this.#lanes) lane.tick(elapsedMs);
@@ -179,6 +180,7 @@ export class Account {
   isUploader = false;
   /** Whether the connection has opened a stream of lease renewals. Its input then goes first. */
   renewsLeases = false;
+  #delivery = { tickedMs: -1, acknowledgedBytes: 0, queuedBytes: 0 };
 
   constructor(
     readonly budget: TransitBudget,
@@ -187,6 +189,14 @@ export class Account {
   ) {
     this.sendLimits = isSecure ? budget.secureLimits : budget.plainLimits;
     budget.count(0, 1);
+  }
+
+  /** The link's counters, which are read once in each tick of the budget, because that takes system calls. */
+  get delivery(): Pick<Link, 'acknowledgedBytes' | 'queuedBytes'> {
+    const { tickedMs = 0 } = this.budget;
+    if (this.link !== undefined && this.#delivery.tickedMs !== tickedMs)
+      this.#delivery = { tickedMs, acknowledgedBytes: this.link.acknowledgedBytes, queuedBytes: this.link.queuedBytes };
+    return this.#delivery;
   }
 
   /** Sets what the transport holds: its calls, their requests, and its output. */

@@ -99,8 +99,8 @@ class Reservation implements Holder {
       this.#arrivedAtBytes = undefined;
       return progress;
     }
-    const { acknowledgedBytes } = link;
-    this.#arrivedAtBytes ??= acknowledgedBytes + link.queuedBytes;
+    const { acknowledgedBytes, queuedBytes } = this.account.delivery;
+    this.#arrivedAtBytes ??= acknowledgedBytes + queuedBytes;
     return progress + Math.min(acknowledgedBytes, this.#arrivedAtBytes);
   }
 

@@ -2,13 +2,14 @@
  * Bounds the input that one turn handles, over all client connections. Its contract:
  *
  * 1. Input is handled as it arrives, for one slice of time in each turn. Later input waits.
- * 2. It waits in one of six queues: for small input, for large input, for the starts of handshakes, and for sockets that
- *    can take more output. Connections that renew leases have two of their own: for small input, and for all else.
- *    Nothing passes its own queue.
+ * 2. It waits in one of seven queues: for small input, for large input, for new connections of clients, for those of
+ *    other ports, and for sockets that can take more output. Connections that renew leases have two of their own: for
+ *    small input, and for all else. Nothing passes its own queue.
  * 3. After the sockets have been polled, each queue is served for one slice. One entry always is.
  * 4. While other work makes the turns long, these slices grow with it, up to a limit, so that input keeps its share.
  *
- * So a turn's input takes a few slices, and a renewal never waits for others' uploads. Peers do not pass through here.
+ * So a turn's input takes a few slices, and a renewal waits for others' uploads only behind one of its own connection.
+ * The input of peers does not pass through here.
  */
 
 export const sliceMs = 5;
@@ -16,7 +17,7 @@ export const sliceMsMax = 25;
 /** What it counts as to let a socket be read again. The next turn pays for that read. */
 export const resumeMs = 0.1;
 
-export type InputKind = 'renewing' | 'renewingBulk' | 'small' | 'large' | 'handshake' | 'output';
+export type InputKind = 'renewing' | 'renewingBulk' | 'small' | 'large' | 'handshake' | 'peerHandshake' | 'output';
 
 export interface WaitingInput {
   /** Handles what has waited. Returns the least time that it must count as, if some of its work is done later. */
@@ -39,6 +40,7 @@ export class InputPacer {
     renewingBulk: new Set(),
     large: new Set(),
     handshake: new Set(),
+    peerHandshake: new Set(),
     output: new Set(),
   };
   /** When this turn's first input arrived, or -1. */

@@ -1,7 +1,8 @@
 // Proves: a lane grants no more than it has, serves its clients in turn, and makes only stalled or slow holders give way.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { TransitBudget } from './budget.js';
+import { Account, TransitBudget } from './budget.js';
+import { CallMemory } from './call-memory.js';
 import { Lane } from './lane.js';
 
 /** A lane of 100 bytes. A claim's name begins with the letter of its client. */
@@ -196,4 +197,42 @@ test('1 GiB of stalled senders or readers gives way under a limit of 4 GiB, but 
   };
   for (const kind of ['requests', 'responses'] as const)
     deepEqual([refusedAt(4, kind) > 0, refusedAt(24, kind)], [true, 0], kind);
+});
+
+test('a holder that has stepped aside is not asked for its progress until its space is wanted', () => {
+  const { lane, reserve, pass } = setUp(1);
+  const log: string[] = [];
+  lane.reserve({}, 100, { granted() {}, progress: () => 0 * log.push('asked'), giveWay: () => void log.push('gone') });
+  const working = reserve('b', 100);
+  deepEqual(pass(1500), ['b granted']);
+  log.length = 0;
+  reserve('c', 100, 'stalled');
+  pass(10_000);
+  deepEqual(log, []);
+  working.release();
+  reserve('d', 100);
+  deepEqual(
+    [pass(1100), log],
+    [
+      ['c granted', 'd granted'],
+      ['asked', 'gone'],
+    ],
+  );
+});
+
+test("the counters of a connection's link are read once in a tick, however many of its calls have stalled", () => {
+  const budget = new TransitBudget(() => 1 << 30);
+  let reads = 0;
+  const link = {
+    get acknowledgedBytes() {
+      reads++;
+      return 0;
+    },
+    queuedBytes: 0,
+  };
+  const account = new Account(budget, false, link);
+  const transport = { invite() {}, readProgress: undefined, giveWay() {} };
+  for (let call = 0; call < 100; call++) new CallMemory(account, transport).expect(5000);
+  for (let tick = 0; tick < 10; tick++) budget.tick(100 * tick);
+  equal(reads, 9);
 });

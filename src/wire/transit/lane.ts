@@ -43,6 +43,8 @@ export class Claim {
   /** How long the holder has waited for its client: in all, and since `lastProgress` changed. */
   heldMs = 0;
   idleMs = 0;
+  /** The lane's time at which those two were last updated. */
+  measuredMs = 0;
   isAside = false;
   lastProgress: number | undefined = undefined;
 
@@ -69,6 +71,7 @@ export class Lane {
   asideScale = 1;
   #bytesMax: number;
   #asideBytes = 0;
+  #clockMs = 0;
   readonly #patience: Patience;
   /** Oldest first. */
   readonly #granted = new Set<Claim>();
@@ -191,6 +194,7 @@ export class Lane {
 
   #grant(claim: Claim): void {
     claim.state = 'granted';
+    claim.measuredMs = this.#clockMs;
     this.#granted.add(claim);
     this.#count(claim, claim.bytes);
   }
@@ -217,15 +221,19 @@ export class Lane {
   tick(elapsedMs: number): void {
     const hasTurnedDown = this.#hasTurnedDown;
     this.#hasTurnedDown = false;
+    this.#clockMs += elapsedMs;
     if (this.#granted.size === 0) return;
-    for (const claim of this.#granted) measure(claim, elapsedMs);
+    for (const claim of this.#granted) if (!claim.isAside) measure(claim, this.#clockMs);
     if (!this.hasWaiting && !hasTurnedDown) return;
     const { aside, isCache } = this.#patience;
     const isSlow = (claim: Claim) => !claim.isAside && claim.lastProgress !== undefined && claim.heldMs >= aside.ms;
     const slow = new Set([...this.#granted].filter(isSlow));
     this.#setAside(slow);
     this.#grantWaiting();
-    const overdue = [...this.#granted].filter((claim) => this.#isOverdue(claim));
+    // Those that have stepped aside can be very many, so they are asked only when their space is wanted.
+    if (slow.size > 0) for (const claim of this.#granted) if (claim.isAside) measure(claim, this.#clockMs);
+    const candidates = [...this.#granted].filter(({ isAside }) => !isAside || slow.size > 0);
+    const overdue = candidates.filter((claim) => this.#isOverdue(claim));
     for (const claim of overdue.sort((a, b) => b.idleMs - a.idleMs)) {
       const isWanted = this.hasWaiting || hasTurnedDown;
       const isInTheWay = isWanted && this.#isOverdue(claim) && this.#freesRoom(claim, slow);
@@ -285,7 +293,9 @@ export class Lane {
   }
 }
 
-function measure(claim: Claim, elapsedMs: number): void {
+function measure(claim: Claim, clockMs: number): void {
+  const elapsedMs = clockMs - claim.measuredMs;
+  claim.measuredMs = clockMs;
   const progress = claim.holder.progress();
   if (progress !== undefined) claim.heldMs += elapsedMs;
   claim.idleMs = progress !== undefined && progress === claim.lastProgress ? claim.idleMs + elapsedMs : 0;

@@ -7,6 +7,7 @@ import { Relay } from '../../testing/relay.js';
 import { ReorderingChannel } from '../fixtures/reordering-channel.js';
 import { connect, Etcd, LockEndedError, WaitQueue } from '../index.js';
 import { disposalMsMax } from '../lease/lease.js';
+import { etcdctlOptions } from './wait-queue.js';
 
 const { member, etcd } = await startTestedClient({ heartbeatMs: 20 });
 
@@ -296,4 +297,10 @@ test('a lease tells its locks apart by their full keys', async () => {
 
 test('a queue does not ignore an option that says whom to exclude', () => {
   throws(() => new WaitQueue(etcd, 'rw/a', { rivals: 'rw/' } as never), /no option 'rivals': it takes key, prefix/);
+});
+
+test('a queue takes the options with which quoratectl locks and elects', async () => {
+  const acquired = await new WaitQueue(etcd, 'tool', etcdctlOptions).wait('', {});
+  equal(await etcd.count({ prefix: 'tool/' }), 1);
+  await acquired.leave();
 });

@@ -113,8 +113,8 @@ export class WaitQueue {
   readonly #lostLeases = new Set<bigint>();
 
   constructor(keys: Namespace, name: string, options: WaitOptions = {}) {
-    const { key, prefix, filter, leaveMs, failFast = false } = options;
-    checkWaitOptions(options);
+    const { key, prefix, filter, leaveMs, failFast = false, ...others } = options;
+    checkWaitOptions(others);
     // Without this check, all callers with a missing ID would share the lock `undefined`. Numeric names are allowed.
     if (!['string', 'number', 'bigint'].includes(typeof name))
       throw new TypeError(`the lock or election name must be a string, not ${name === null ? null : typeof name}`);

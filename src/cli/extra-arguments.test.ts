@@ -14,7 +14,8 @@ import { quorate as withGateway } from './tcp-gateway/gateway.js';
 import { quorateutl } from './utl/quorateutl.js';
 
 /** These take a list, or pass their arguments on to another program or command. */
-const takesAnyNumber = /^(help|lock|exec-watch|queue (retry|remove)|quoratectl snapshot (restore|status))$/;
+const takesAnyNumber =
+  /^(help|lock|exec-watch|queue (retry|remove)|config (get|set|reset)|quoratectl snapshot (restore|status))$/;
 /** Nothing listens here, so a command that goes on fails in another way. */
 const nowhere = 'unix://missing-socket:1';
 

@@ -539,7 +539,8 @@ export const chinese = {
   'Search options': '搜索选项',
   'non-default': '非默认值',
   all: '全部',
-  'Options are set at startup.': '选项在成员启动时设置。',
+  'Options are set at startup. quoratectl config changes some of them for a while.':
+    '选项在成员启动时设置。quoratectl config 可以临时更改其中一部分。',
   'Differs between members.': '各成员不一致。',
   Console: '控制台',
   'Run quoratectl commands with your permissions. Try "help".': 'quoratectl 命令，使用您的权限。试试 "help"。',

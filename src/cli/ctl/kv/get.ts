@@ -17,7 +17,7 @@ import { limitArguments } from '../argument-limit.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { treeText } from '../data/tree.js';
-import { badArguments, badFeature, exitCode, Failure } from '../failure.js';
+import { badArguments, badFeature } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { messageFormats, type Printable } from '../printable.js';
@@ -25,7 +25,7 @@ import { inSession, type Session } from '../session.js';
 import { globFlag, globRange, hintAtGlob } from './glob.js';
 import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
-import { revisionAt } from './write-history.js';
+import { revisionOfTime } from './write-history.js';
 
 const orders: Readonly<Record<string, RangeRequestSortOrder>> = {
   '': RangeRequestSortOrder.NONE,
@@ -91,16 +91,7 @@ export const getCommand: Command = {
 /** Returns the revision for `--time`, and prints it to standard error. */
 export async function chosenRevision(session: Session): Promise<number> {
   if (session.isGiven('rev')) throw badArguments('`--time` and `--rev` cannot be set at the same time, choose one');
-  const { revision, minRevision, time } = await revisionAt(session, 'time');
-  if (revision === 0) {
-    const hint =
-      minRevision > 0
-        ? `It was ${minRevision} or a later one.`
-        : 'It is before a compaction or the first recorded write, or the clock of the member was set back.';
-    throw new Failure(`the revision at ${time} is unknown\nHint: ${hint}`, exitCode.error);
-  }
-  session.output.err(`Reading revision ${revision}, which was current at ${time}.\n`);
-  return revision;
+  return await revisionOfTime(session, '--time', session.text('time'));
 }
 
 /** Builds the request for `get`, either as a command or inside `txn`. */

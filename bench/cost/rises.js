@@ -4,7 +4,15 @@
 /** @typedef {{ since: string, scenario: string, percent: number }} Rise `since` is the release's commit. */
 
 /** @type {readonly (Rise & { reason: string })[]} An entry allows up to its percentage, and lapses with the next release. */
-const acceptedRises = [];
+const acceptedRises = [
+  { scenario: 'a put alone, on the leader', percent: 12 },
+  { scenario: 'a put in a batch, on the leader', percent: 40 },
+  { scenario: 'a Kubernetes update and its event', percent: 27 },
+].map((rise) => ({
+  ...rise,
+  since: 'c777e27ea',
+  reason: 'values are compressed and summed up for the hash at once, where a worker thread did that later',
+}));
 
 const percentMax = 2;
 

@@ -11,6 +11,8 @@ function read(file: string) {
   return pairs.map(({ key, value }) => ({ key: text(key), value: text(value) }));
 }
 
+const header = { revision: 2 };
+
 const pairs = [
   { key: 'a}', value: '{"x":["\\"]}' },
   { key: '键', value: '' },
@@ -52,15 +54,23 @@ test('a lease whose ID looks like a zero with an exponent is a lease', () => {
 
 test('the pairs of a response are strict base64, whatever fields they have left', () => {
   const pair = { key: btoa('/app/greeting'), value: btoa('hello') };
-  for (const dump of [{ header: {}, kvs: [pair] }, { kvs: [pair] }, { ...pair, mod_revision: 2 }])
+  const dated = { ...pair, mod_revision: 2 };
+  for (const dump of [{ header, kvs: [pair] }, { kvs: [dated] }, dated])
     deepEqual(read(JSON.stringify(dump)), [{ key: '/app/greeting', value: 'hello' }]);
   for (const value of ['good morning', 'yes', 'on', 'aGVsbG8', 'aGVs\nbG8=', 'abd='])
     for (const record of [
-      { header: {}, kvs: [{ ...pair, value }] },
+      { header, kvs: [{ ...pair, value }] },
       { ...pair, value, mod_revision: 2 },
       { key: 'a', value64: value },
     ])
       throws(() => read(JSON.stringify(record)), { reason: /the value is not valid base64/ }, value);
+});
+
+test('pairs that nothing marks as a dump are not decoded, although they are valid base64', () => {
+  const pair = { key: '/app/tls', value: 'true' };
+  const dumped = { key: 'YQ==', mod_revision: 2 };
+  for (const record of [{ kvs: [pair] }, { header: {}, kvs: [pair] }, { header: null, kvs: [dumped, pair] }])
+    throws(() => read(JSON.stringify(record)), { reason: /cannot tell whether "kvs" is in base64/ });
 });
 
 test('only a file without any field for a value lacks values', () => {
@@ -69,7 +79,10 @@ test('only a file without any field for a value lacks values', () => {
     for (const record of records) Array.from(reader.add(JSON.stringify(record)));
     return reader.lacksValues;
   };
-  const [bare, full] = [{ kvs: [{ key: 'YQ==' }] }, { kvs: [{ key: 'YQ==', value: 'YQ==' }] }];
+  const [bare, full] = [
+    { header, kvs: [{ key: 'YQ==' }] },
+    { header, kvs: [{ key: 'YQ==', value: 'YQ==' }] },
+  ];
   deepEqual(
     [
       lacksValues(bare, bare),
@@ -84,6 +97,6 @@ test('only a file without any field for a value lacks values', () => {
 
 test('the key of a lock is never imported, although JSON rounds its lease', () => {
   const omissionsOf = (line: string) => [...new PairReader().add(line)].map((pair) => omissionOf(pair, true));
-  const dump = (key: string) => `{"kvs":[{"key":"${btoa(key)}","lease":${0x694d9e63a1b2c3d5n}}]}`;
+  const dump = (key: string) => `{"kvs":[{"mod_revision":2,"key":"${btoa(key)}","lease":${0x694d9e63a1b2c3d5n}}]}`;
   deepEqual([dump('jobs/694d9e63a1b2c3d5'), dump('jobs/42')].flatMap(omissionsOf), ['leased', undefined]);
 });

@@ -112,7 +112,13 @@ function recordsOfResponse(fields: Fields): readonly Fields[] {
   checkFields(fields, responseFields);
   const records = fields.kvs ?? [];
   if (!Array.isArray(records)) throw new SyntaxError('"kvs" is not a list');
-  return records.map(Object);
+  const pairs: readonly Fields[] = records.map(Object);
+  // Text such as `/app/tls` or `true` is valid base64 too, so only the revisions show that a server wrote the list.
+  if (!('revision' in Object(fields.header)) && !pairs.every((pair) => 'mod_revision' in pair))
+    throw new SyntaxError(
+      'cannot tell whether "kvs" is in base64, because it lacks the revisions that get -w json prints. Use a plain list of "key" and "value" for text, or of "key64" and "value64"',
+    );
+  return pairs;
 }
 
 /** etcdctl encodes keys and values in base64, and omits an empty value. */

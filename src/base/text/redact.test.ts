@@ -52,6 +52,18 @@ test('other texts stay', () => {
   equal(withoutCredentials('http://h:1 refused ada@example.org'), 'http://h:1 refused ada@example.org');
 });
 
+test('the tokens that admit a machine to a new cluster are secrets', () => {
+  const tokens = [
+    '--initial-cluster-token',
+    'ETCD_INITIAL_CLUSTER_TOKEN',
+    'discovery-token',
+    '--discovery',
+    'ETCD_DISCOVERY',
+  ];
+  deepEqual(tokens.filter(isSecretName), tokens);
+  deepEqual(['--initial-cluster', '--discovery-srv', '--discovery-endpoints'].filter(isSecretName), []);
+});
+
 test('names of secrets', () => {
   const secret = ['ETCD_ROOT_PASSWORD', 'ETCD_DISCOVERY_AUTH_TOKEN', 'ETCDCTL_USER', '--auth-jwt-token', 'ETCD_PW'];
   deepEqual(secret.filter(isSecretName), secret);

@@ -6,7 +6,11 @@ const secretName = /pass|pwd|secret|credential|jwt|(?:^|[-_])(?:pw|user)$|[-_]au
 /** The server's `--auth-token` is not a secret: it selects the token type. */
 const tokenTypeFlag = /^(?:--?|ETCD_|QUORATE_)auth[-_]token$/i;
 
-export const isSecretName = (name: string): boolean => secretName.test(name) && !tokenTypeFlag.test(name);
+/** These admit a machine to a cluster that is being formed. The URL in `--discovery` ends with such a token. */
+const joinTokenName = /(?:cluster|discovery)[-_]token$|^(?:-*|ETCD_|QUORATE_)discovery$/i;
+
+export const isSecretName = (name: string): boolean =>
+  (secretName.test(name) && !tokenTypeFlag.test(name)) || joinTokenName.test(name);
 
 /**
  * Matches the text between `://` and `@`: a user with a password, or a token alone. A password may be unescaped, so it

@@ -61,6 +61,8 @@ test('a running member shows no secret of its variables and flags', async (t) =>
     QUORATE_DISCOVERY_USER: 'ada:hunter2',
   };
   const flags = ['--enable-pprof', '--log-level=debug', '--discovery-proxy', 'ada:hunter2@127.0.0.1:1'];
+  // The log has this token, as etcd's does.
+  flags.push('--initial-cluster-token=hush-token');
   const { url, command } = await serverCommand(t, ...flags, '--discovery-auth-token', '-hunter2');
   const member = await started(t, command, 'ready to serve client', env);
   match(member.stderr, /ETCD_ROOT_PASSWORD=\*\*\*/);
@@ -68,7 +70,7 @@ test('a running member shows no secret of its variables and flags', async (t) =>
   for (const path of ['/debug/vars', '/debug/pprof/cmdline', '/quorate/configuration', '/metrics']) {
     const response = await fetch(url + path);
     equal(response.status, 200);
-    doesNotMatch(await response.text(), /hunter2/, path);
+    doesNotMatch(await response.text(), /hunter2|hush-token/, path);
   }
   doesNotMatch(await outputOf([...command, '--check-config'], { env }), /hunter2/);
 });

@@ -23,9 +23,6 @@ export interface MemberSettings {
   readonly settings: ReadonlyMap<string, Setting> | undefined;
 }
 
-/** A member withholds passwords itself. These admit a machine to a cluster that is being formed. */
-const tokenSetting = /^(initial-cluster-token|discovery-token|discovery)$/;
-
 /** One member collects the reports over its peer connections. A member that it misses is asked directly. */
 export async function fetchSettings(
   session: Session,
@@ -53,9 +50,9 @@ export async function fetchSettings(
 /** Rewrites the values, so that `1`, `60m` and `1h` are the same retention. */
 export function comparable(told: readonly Setting[]): ReadonlyMap<string, Setting> {
   const mode = plainValue(told.find(({ flag }) => flag === compactionModeSetting)?.value ?? '');
-  const textOf = ({ flag, value, origin }: Setting): string => {
+  const textOf = ({ flag, value }: Setting): string => {
     const text = plainValue(value);
-    if (value === '# not shown' || (tokenSetting.test(flag) && origin !== 'default')) return redacted;
+    if (value === '# not shown') return redacted;
     if (flag === retentionSetting) {
       // An embedded member reports no mode, and gives a unit to every duration.
       const retention = parseRetention(mode || (/^\d+$/.test(text) ? 'revision' : 'periodic'), text || '0');

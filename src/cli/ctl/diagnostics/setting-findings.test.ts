@@ -1,5 +1,5 @@
 // Proves: doctor reports the differences that matter, and neither another spelling nor a member's own paths.
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Vitals } from '../../../diagnosis/vitals.js';
 import { comparable, type MemberSettings } from '../config/member-settings.js';
@@ -50,9 +50,4 @@ test('harmless differences, replicas and unknown values are not', () => {
     member('down', undefined),
   ];
   deepEqual(differences(...members), []);
-});
-
-test("a cluster's tokens are hidden", () => {
-  for (const flag of ['initial-cluster-token', 'discovery-token', 'discovery'])
-    equal(member('a', { [flag]: 'abc' }).settings?.get(flag)?.value, '***');
 });

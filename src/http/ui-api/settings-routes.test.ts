@@ -133,7 +133,7 @@ test('a longer retention keeps history until its time is up', () => {
   for (const retention of ['0', '1h']) {
     const { servers, change, put } = started(periodic(1000));
     const { store } = servers.member(1).assembled;
-    equal(change(`set=auto-compaction-retention=${retention}&for=5s`)[0].shortensRetention, false);
+    equal(change(`set=auto-compaction-retention=${retention}&for=5s`)[0].shortening, '');
     const compacted = store.compactedRevision;
     put();
     put();
@@ -152,7 +152,7 @@ test('a shorter retention needs consent, also for a reset, and deletes nothing a
   const shorter = 'set=log-level=warn&set=auto-compaction-retention=1s&for=1s';
   match(send(shorter).body, /shortening the retention from 20s to 1s needs consent/);
   equal(send(`${shorter}&shorten=false`).status, 422);
-  equal(change(`${shorter}&shorten&dry-run`)[1].shortensRetention, true);
+  equal(change(`${shorter}&shorten&dry-run`)[1].shortening, 'from 20s to 1s');
   servers.pass(1000);
   deepEqual([changed(), store.compactedRevision < 2], [[], true]);
   change(`${shorter}&shorten`);
@@ -165,10 +165,32 @@ test('a shorter retention needs consent, also for a reset, and deletes nothing a
   equal(change('reset=*&shorten')[0].to, '20s');
 });
 
+test('an earlier end of a longer retention needs consent, and so does a later end of a shorter one', () => {
+  for (const [first, second, cause] of [
+    ['0&for=72h', '0&for=1s', /from unlimited to 1h sooner than planned/],
+    ['24h&for=72h', '0&for=1h', /from 24h to 1h sooner than planned/],
+    ['1m&for=1h', '5m&for=72h', /from 1h to 5m for longer than planned/],
+    ['0&for=72h', '0&for=72h'],
+    ['24h&for=1h', '0&for=2h'],
+    ['1m&for=1h', '1m&for=1s'],
+    ['1m&for=1h', '1h&for=2h'],
+    ['1h&for=72h', '0&for=1s'],
+  ] as const) {
+    const { servers, send, change } = started(periodic(3_600_000));
+    change(`shorten&set=auto-compaction-retention=${first}`);
+    servers.pass(100);
+    const query = `set=auto-compaction-retention=${second}`;
+    const { status, body } = send(query);
+    equal(status, cause ? 422 : 200, `${first}, then ${second}`);
+    if (cause) match(body, cause);
+    change(`shorten&${query}`);
+  }
+});
+
 test('turning compaction on shortens the retention, and the mode decides what a number means', () => {
   const effectOf = (options: Partial<MemberOptions>, query: string) => {
     const [effect] = started(options).change(`dry-run&set=auto-compaction-retention=${query}`);
-    return [effect.from, effect.to, effect.shortensRetention, effect.endsTooSoon];
+    return [effect.from, effect.to, effect.shortening !== '', effect.endsTooSoon];
   };
   deepEqual(effectOf({}, '24&for=1h'), ['unlimited', '24h', true, true]);
   deepEqual(effectOf({}, '1m&for=1h'), ['unlimited', '1m', true, false]);

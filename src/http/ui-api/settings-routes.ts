@@ -2,7 +2,8 @@
  * The routes that report and change this member's settings. Both need root. A change is never forwarded, so each member
  * checks the caller's own login, and audits the request.
  *
- * A compaction cannot be undone, so a request that shortens the retention must say `shorten`. That includes a reset.
+ * A compaction cannot be undone, so a request that shortens the retention must say `shorten`. That includes a reset,
+ * and a change of the time at which another retention returns.
  */
 import { hostOfPeer } from '../../base/metrics/usage.js';
 import { workSizes } from '../../base/tasks/work-sizes.js';
@@ -87,9 +88,9 @@ export function serveChanges(sources: Sources, deps: Deps, request: HttpRequest)
   const { changes, forMs } = read.value;
   const effects = changes.map((change) => effectOf(sources, deps, change, forMs));
   if (query.has('dry-run')) return { json: { effects } };
-  const shortening = effects.find(({ shortensRetention }) => shortensRetention);
+  const shortening = effects.find((effect) => effect.shortening !== '')?.shortening;
   if (shortening !== undefined && !query.has('shorten'))
-    return { status: 422, error: `shortening the retention from ${shortening.from} to ${shortening.to} needs consent` };
+    return { status: 422, error: `shortening the retention ${shortening} needs consent` };
   const by = sources.meter.identify(credentialsOf(request)).name;
   for (const change of changes)
     if (forMs === undefined) liveSettings.reset(change.name, by);
@@ -142,9 +143,9 @@ function readSet({ settings }: Sources, deps: Deps, query: URLSearchParams): Par
   return parsed({ changes: [...changes.values()], forMs });
 }
 
-function effectOf(sources: Sources, { liveSettings }: Deps, change: Change, forMs = Infinity): SettingEffect {
+function effectOf(sources: Sources, { liveSettings, member }: Deps, change: Change, forMs = Infinity): SettingEffect {
   const { name, values, rule } = change;
-  const harmless = { name, shortensRetention: false, endsTooSoon: false };
+  const harmless = { name, shortening: '', endsTooSoon: false };
   if (!isLiveFlag(name)) {
     const texts = {
       from: limitText(liveSettings.changes.get(name)?.rule?.requestsPerSecond),
@@ -162,11 +163,27 @@ function effectOf(sources: Sources, { liveSettings }: Deps, change: Change, forM
     isRetention ? retentionText(each.autoCompaction) : flagFormats[name].print(each);
   const texts = { from: describe(liveSettings), to: describe(next), atStart: describe(atStart) };
   const permanent = `--${name}=${flagFormats[name].print(next)}`;
+  if (!isRetention) return { ...harmless, ...texts, permanent };
   const [to, from] = [next.autoCompaction, liveSettings.autoCompaction];
-  if (!isRetention || !isShorterRetention(to, from)) return { ...harmless, ...texts, permanent };
-  // A member that has not been compacting does not know the age of its history, and has to wait for a whole retention.
-  const firstMs = to?.mode === 'revision' ? workSizes.revisionCompactionMs : from ? 0 : (to?.retentionMs ?? 0);
-  return { name, ...texts, permanent, shortensRetention: true, endsTooSoon: forMs <= firstMs };
+  if (isShorterRetention(to, from)) {
+    // A member that has not been compacting does not know the age of its history, and has to wait for a whole retention.
+    const firstMs = to?.mode === 'revision' ? workSizes.revisionCompactionMs : from ? 0 : (to?.retentionMs ?? 0);
+    return {
+      name,
+      ...texts,
+      permanent,
+      shortening: `from ${texts.from} to ${texts.to}`,
+      endsTooSoon: forMs <= firstMs,
+    };
+  }
+  // Between the end of the change in force and the end of this one, one of the two has the retention of the start.
+  const remainingMs = (liveSettings.changes.get(name)?.endsMs ?? 0) - member.nowMs();
+  let shortening = '';
+  if (forMs < remainingMs && isShorterRetention(atStart.autoCompaction, from))
+    shortening = `from ${texts.from} to ${texts.atStart} sooner than planned`;
+  if (forMs > remainingMs && isShorterRetention(to, atStart.autoCompaction))
+    shortening = `from ${texts.atStart} to ${texts.to} for longer than planned`;
+  return { ...harmless, ...texts, permanent, shortening };
 }
 
 /** Whether the client is connected, or has sent requests. A client with a login is not counted by its address. */

@@ -127,8 +127,8 @@ export type SettingEffect = {
   readonly atStart: string;
   /** The flags, or for a client the quota rule, with the same effect. */
   readonly permanent: string;
-  /** The member will compact history that it keeps now. */
-  readonly shortensRetention: boolean;
+  /** Such as `from 1h to 5m`, if the member will compact history that it would have kept. Otherwise empty. */
+  readonly shortening: string;
   /** The change ends before it can cause a compaction. */
   readonly endsTooSoon: boolean;
   /** For a client: whether this member has seen it. */

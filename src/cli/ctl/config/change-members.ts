@@ -46,10 +46,7 @@ function requireOneRetention(dryRuns: readonly Outcome[]): void {
 
 /** Returns whether any member's retention gets shorter. Throws if the user does not agree to that. */
 async function askIfShortening(session: Session, dryRuns: readonly Outcome[]): Promise<boolean> {
-  const groups = groupsOf(dryRuns, (outcome) => {
-    const effect = retentionEffect(outcome);
-    return effect?.shortensRetention ? `from ${effect.from} to ${effect.to}` : undefined;
-  });
+  const groups = groupsOf(dryRuns, (outcome) => retentionEffect(outcome)?.shortening || undefined);
   if (groups.length === 0) return false;
   const steps = visibleText(groups.map(({ text, names }) => `${text} on ${names}`).join(', and '));
   session.output.err(

@@ -160,6 +160,13 @@ test('the dry run of a restore warns of a quota, and so does a load test', async
     run(ctlCommand(member, 'backup', 'restore', place.name, '--prefix=/a/', '--revision=2', ...more));
   match((await restore('--dry-run')).stderr, /prefix \/a\/ needs 2, but may use 1/);
   doesNotMatch((await restore('--dry-run', '--delete')).stderr, /quota/);
+  // This key sorts after the one that returns.
+  await client.delete('/a/new');
+  await client.put('/a/recent', 'v');
+  const { code, stdout, stderr } = await restore('--delete');
+  doesNotMatch(stderr, /quota/);
+  equal(code, 0);
+  match(stdout, /:\n +1 missing key is created\n +1 newer key is deleted\n$/);
   match((await run(ctlCommand(member, 'check', 'datascale'))).stderr, /needs 10000, but may use 1/);
 });
 

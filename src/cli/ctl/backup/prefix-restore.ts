@@ -66,12 +66,12 @@ export class PrefixRestore {
   }
 
   async run(prefix: Bytes, backupPairs: () => Iterator<StoredPair>): Promise<void> {
-    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, backupPairs()) });
-    await checkIndexes(this.#session, this.#plannedWrites(prefix, backupPairs()));
+    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, backupPairs) });
+    await checkIndexes(this.#session, this.#plannedWrites(prefix, backupPairs));
     // A lease may have expired during the checks.
     this.#isAliveByLease.clear();
     const isPreview = this.#session.isOn('dry-run');
-    for await (const [old, live] of joinByKey(backupPairs(), pairsUnder(this.#session.bulkCaller(), prefix))) {
+    for await (const [old, live] of this.#pairs(prefix, backupPairs, isPreview)) {
       const decision = await this.#decide(old, live);
       const action = typeof decision === 'string' ? decision : actionOf(decision);
       if (isPreview && action !== 'same') this.#session.print(previewLine(action, old, live));
@@ -125,8 +125,16 @@ export class PrefixRestore {
     return isAlive;
   }
 
-  async *#plannedWrites(prefix: Bytes, backupPairs: Iterator<StoredPair>): AsyncGenerator<Write> {
-    for await (const [old, live] of joinByKey(backupPairs, pairsUnder(this.#session.bulkCaller(), prefix))) {
+  /** Keys to delete come first, so that they free their share of a quota. */
+  async *#pairs(prefix: Bytes, backupPairs: () => Iterator<StoredPair>, isInKeyOrder = false) {
+    const joined = () => joinByKey(backupPairs(), pairsUnder(this.#session.bulkCaller(), prefix));
+    if (isInKeyOrder || !this.#session.isOn('delete')) return yield* joined();
+    for (const isNewer of [true, false])
+      for await (const pairs of joined()) if ((pairs[0] === undefined) === isNewer) yield pairs;
+  }
+
+  async *#plannedWrites(prefix: Bytes, backupPairs: () => Iterator<StoredPair>): AsyncGenerator<Write> {
+    for await (const [old, live] of this.#pairs(prefix, backupPairs)) {
       const decision = await this.#decide(old, live);
       if (typeof decision !== 'string') yield decision;
     }

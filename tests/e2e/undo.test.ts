@@ -1,13 +1,15 @@
 // Proves: the guide to `undo` works with TLS and users, an undo by revision works on etcd, and one of 100,000 keys fits a
-// small heap, keeps concurrent writes, and can be interrupted and continued.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+// small heap, keeps concurrent writes, and can be interrupted and continued. Running work is left alone, and quotas are met.
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { shellWord } from '../../dist/base/text/shell-word.js';
 import type { Etcd } from '../../dist/client/index.js';
-import { queue } from '../../dist/recipes/index.js';
+import { goPriorityQueue, goQueue, queue, schedule, tasks, topic } from '../../dist/recipes/index.js';
 import { Certificates } from '../harness/certificates.js';
 import { type Member, startMember } from '../harness/member.js';
 import { run, startProcess } from '../harness/processes.js';
@@ -138,6 +140,180 @@ test('a value that fits no conditional write is kept, and reported', async (t) =
   await etcd.put(key, 'new');
   const { code, stdout } = await run(ctlCommand(member, 'undo', 'app/', `--rev=${revision}`, '--yes'));
   deepEqual([code, /^kept .*too large/m.test(stdout), (await etcd.get(key))?.text()], [1, true, 'new']);
+});
+
+test('an empty prefix is rejected', async (t) => {
+  const member = await startMember(t);
+  const etcd: Etcd = member.connect();
+  await etcd.put('billing/1', 'paid');
+  const { code, stderr } = await run(ctlCommand(member, 'undo', '', '--rev=1', '--yes'));
+  deepEqual([code, await contentOf(etcd, '')], [128, { 'billing/1': 'paid' }]);
+  match(stderr, /the prefix must not be empty/);
+});
+
+test('an undo whose result fits a quota succeeds, and otherwise its dry run fails', async (t) => {
+  const file = join(tempDir(t), 'quotas.yaml');
+  writeFileSync(file, 'rules:\n  - { prefix: keys/, keys: 200 }\n  - { prefix: bytes/, liveBytes: 300000 }\n');
+  const member = await startMember(t, { flags: [`--quotas-file=${file}`] });
+  const etcd: Etcd = member.connect();
+  const fill = (prefix: string, count: number, value: string, ttlSeconds?: number) =>
+    Promise.all(
+      Array.from({ length: count }, (_, at) => etcd.put(prefix + at, value, ttlSeconds ? { ttlSeconds } : {})),
+    );
+  await fill('keys/a', 190, 'v');
+  await fill('bytes/a', 190, 'v'.repeat(1400));
+  await fill('bytes/z', 190, '');
+  const { revision } = await etcd.put('other', '');
+  await etcd.delete({ prefix: 'keys/' });
+  await fill('keys/z', 190, 'v');
+  await fill('bytes/a', 190, '');
+  await fill('bytes/z', 190, 'v'.repeat(1400));
+  const undo = (prefix: string, flag: string) => run(ctlCommand(member, 'undo', prefix, `--rev=${revision}`, flag));
+  for (const prefix of ['keys/', 'bytes/']) {
+    for (const flag of ['--dry-run', '--yes']) {
+      const { code, stderr } = await undo(prefix, flag);
+      equal(code, 0, stderr);
+      doesNotMatch(stderr, /quota/);
+    }
+    deepEqual(await contentOf(etcd, prefix), await contentOf(etcd, prefix, revision));
+  }
+  await etcd.delete({ prefix: 'keys/' });
+  await fill('keys/leased', 20, 'v', 600);
+  const { code, stderr } = await undo('keys/', '--dry-run');
+  equal(code, 1);
+  match(stderr, /needs 210, but may use 200.*does not fit the quotas/s);
+});
+
+/** Undoes `prefix`, and calls `meanwhile` between the plan and the first write. Resolves to the output. */
+async function undoAround(t: TestContext, member: Member, words: string[], meanwhile: () => Promise<unknown>) {
+  const line = ctlCommand(member, 'undo', ...words).map((word: string) => shellWord(word));
+  const child = spawn('script', ['-qec', line.join(' '), '/dev/null']);
+  t.after(() => child.kill());
+  const closed = once(child, 'close');
+  let output = '';
+  child.stdout.on('data', (chunk) => {
+    output += chunk;
+  });
+  await waitFor('the question', () => /\[y\/N\]/i.test(output));
+  await meanwhile();
+  child.stdin.write('y\n');
+  const [code] = await closed;
+  return { code, output };
+}
+
+for (const program of ['quorate', 'etcd'])
+  test(`a key that others create and delete after the plan stays deleted, on ${program}`, async (t) => {
+    const member = await startMember(t, { program });
+    const etcd: Etcd = member.connect();
+    await etcd.put('app/lost', 'good');
+    const { revision } = await etcd.put('app/theirs', 'good');
+    await etcd.delete({ prefix: 'app/' });
+    const { code, output } = await undoAround(t, member, ['app/', `--rev=${revision}`], async () => {
+      await etcd.put('app/theirs', 'new');
+      await etcd.delete('app/theirs');
+    });
+    deepEqual([code, await contentOf(etcd, 'app/')], [1, { 'app/lost': 'good' }]);
+    match(output, /^kept +app\/theirs .*^Undid 1 of 2 keys/ms);
+  });
+
+/** Starts a worker that takes `count` tasks, and finishes none before the test ends. */
+async function holdTasks(t: TestContext, etcd: Etcd, name: string, count: number): Promise<void> {
+  let started = 0;
+  const stop = new AbortController();
+  t.after(() => stop.abort());
+  const hold = ({ signal }: { signal: AbortSignal }) => {
+    started++;
+    return once(signal, 'abort');
+  };
+  const worker = await tasks(etcd, name).work(hold, { concurrency: count, signal: stop.signal });
+  worker.on('error', () => {});
+  await waitFor('the tasks to start', () => started === count);
+}
+
+test('work that is running, or has moved within its queue, is left alone', async (t) => {
+  const member = await startMember(t);
+  const etcd: Etcd = member.connect();
+  const [jobs, retried] = [queue(etcd, 'app/jobs'), queue(etcd, 'app/jobs/retried')];
+  await jobs.add('old');
+  await retried.add('old');
+  await tasks(etcd, 'app/pool').submit('old');
+  const { revision } = await etcd.put('other', '');
+  await jobs.add('new', { id: 'new' });
+  await tasks(etcd, 'app/pool').submit('new');
+  const items = [await jobs.take(), await jobs.take()];
+  await (await retried.take()).release({ delayMs: 600_000 });
+  await holdTasks(t, etcd, 'app/pool', 2);
+  const before = await contentOf(etcd, 'app/');
+  for (const prefix of ['app/', 'app/jobs/ready/', 'app/pool/board/tasks/']) {
+    const { code, stderr } = await run(ctlCommand(member, 'undo', prefix, `--rev=${revision}`, '--yes'));
+    deepEqual([code, await contentOf(etcd, 'app/')], [0, before], prefix);
+    doesNotMatch(stderr, /Warning/);
+  }
+  for (const item of items) await item.done();
+});
+
+test('work that is claimed after the plan is left alone', async (t) => {
+  const member = await startMember(t);
+  const etcd: Etcd = member.connect();
+  const jobs = queue(etcd, 'app/jobs');
+  await jobs.add('new', { id: 'new' });
+  await (await jobs.take()).release();
+  await tasks(etcd, 'app/pool').submit('new');
+  let before = {};
+  const { code, output } = await undoAround(t, member, ['app/', '--rev=1'], async () => {
+    await jobs.take();
+    await holdTasks(t, etcd, 'app/pool', 1);
+    before = await contentOf(etcd, 'app/');
+  });
+  deepEqual([code, await contentOf(etcd, 'app/')], [1, before]);
+  match(output, /Undid 0 of 4 keys/);
+});
+
+test('the plan warns of the work of every recipe that would return or go', async (t) => {
+  const member = await startMember(t);
+  const etcd: Etcd = member.connect();
+  const [jobs, pool, orders] = [queue(etcd, 'app/jobs'), tasks(etcd, 'app/pool'), topic(etcd, 'app/orders')];
+  const [plain, ranked] = [goQueue(etcd, 'app/plain'), goPriorityQueue(etcd, 'app/ranked')];
+  const addAll = () => Promise.all([pool.submit('x'), jobs.add('x'), plain.add('x'), ranked.add('x', 1)]);
+  async function advance(): Promise<void> {
+    let runs = 0;
+    await using _ = schedule(etcd, 'app/nightly', { everySeconds: 0.02 }, () => runs++);
+    await waitFor('two runs', () => runs > 1);
+    const messages = await orders.subscribe({ name: 'mailer' });
+    for (const order of [1, 2]) await orders.publish(order);
+    let read = 0;
+    for await (const _ of messages) if (++read === 2) break;
+  }
+  await advance();
+  const [task] = await addAll();
+  const { revision } = await etcd.put('other', '');
+  await advance();
+  {
+    await using _ = await pool.work(() => {});
+    await task.result();
+  }
+  await Promise.all([plain.take(), ranked.take(), (await jobs.take()).done()]);
+  await addAll();
+  for (const key of ['app/last', 'app/tries/ada', 'app/readers/first', 'app/orders/123']) await etcd.put(key, 'x');
+
+  const { stderr } = await run(ctlCommand(member, 'undo', 'app/', `--rev=${revision}`, '--dry-run'));
+  const both = (what: string, place: string) => [
+    `1 ${what} would return to the ${place}, and may run again even if finished.`,
+    `1 waiting ${what} would be deleted from the ${place}.`,
+  ];
+  deepEqual(
+    stderr.trim().replaceAll('Warning: ', '').split('\n').sort(),
+    [
+      ...both('job', 'queue app/jobs'),
+      ...both('task', 'task pool app/pool'),
+      ...both('item', 'Go queue app/plain'),
+      ...both('item', 'Go queue app/ranked'),
+      'if app/nightly is a schedule, it may repeat a finished run.',
+      'if app/orders is a topic, 1 subscriber may get messages again.',
+    ].sort(),
+  );
+  const { stderr: all } = await run(ctlCommand(member, 'undo', 'app/', '--rev=1', '--dry-run'));
+  match(all, /schedule, it may skip a run that is due\..*topic, 1 subscriber may miss messages\./s);
 });
 
 const keyAt = (at: number) => `app/keys/${String(at).padStart(6, '0')}`;

@@ -11,6 +11,8 @@ export interface Write {
   readonly key: Bytes;
   /** If set, the write is skipped unless the key has this mod revision. 0 means that the key must not exist. */
   readonly modRevision?: number | undefined;
+  /** If set, the write is also skipped while this other key exists. It needs `modRevision` and `isStrict`. */
+  readonly unless?: Bytes | undefined;
   /** The new value, or undefined to delete the key. */
   readonly put: { readonly value: Bytes; readonly lease?: bigint } | undefined;
   /** If the value fits no transaction, the outcome is `tooLarge`. By default, `modRevision` is then checked by a read. */
@@ -109,13 +111,15 @@ export class BatchWriter {
   }
 }
 
-const bytesOf = ({ key, put }: Write): number => 32 + 2 * key.length + (put?.value.length ?? 0);
+const bytesOf = ({ key, put, unless }: Write): number =>
+  32 + 2 * key.length + (unless?.length ?? 0) + (put?.value.length ?? 0);
 
 const opOf = ({ key, put }: Write): Init<RequestOp> =>
   put === undefined ? { requestDeleteRange: { key } } : { requestPut: { key, ...put } };
 
 function txnOf(write: Write): Init<TxnRequest> {
-  const { key, modRevision } = write;
+  const { key, modRevision, unless } = write;
   const compare = modRevision === undefined ? [] : [{ key, target: CompareCompareTarget.MOD, modRevision }];
+  if (unless !== undefined) compare.push({ key: unless, target: CompareCompareTarget.MOD, modRevision: 0 });
   return { compare, success: [opOf(write)] };
 }

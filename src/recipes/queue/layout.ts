@@ -56,14 +56,9 @@ export function batchSizeOf(values: readonly (string | Uint8Array)[]): number {
 const isTooLarge = (cause: unknown): boolean =>
   cause instanceof EtcdError && (cause.is('requestTooLarge') || cause.text.includes('larger than max'));
 
-const itemPattern = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
+export const itemPattern = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
 /** Matches an item's key after the queue name. Other keys belong to nested queues, such as `jobs/ready`. */
 const keyPattern = new RegExp(String.raw`^(?:ready|taken|worker|failed|later/\d{15})/${itemPattern}$`);
-
-const jobKeyPattern = new RegExp(String.raw`^(.+)/(?:ready|taken|later/\d{15})/${itemPattern}$`, 's');
-
-/** Returns the name of the queue if `key` is that of an item which is still to be run. */
-export const queueOfItemKey = (key: string): string | undefined => jobKeyPattern.exec(key)?.[1];
 
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 

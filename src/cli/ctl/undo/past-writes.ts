@@ -1,9 +1,9 @@
-/** Reads from the cluster who has written the keys of a prefix, for `undo --by`. */
+/** Reads the history of a prefix from the cluster, and for `undo --by`, who has written it. */
 import { type Bytes, noBytes } from '../../../base/bytes.js';
 import { revisionsPerCallMax } from '../../../base/write-times.js';
 import { EtcdError } from '../../../client/errors.js';
 import { type Span, spanOf } from '../../../client/kv/keys.js';
-import { type WriteInfo, WriteInfoAuthor } from '../../../gen/api.js';
+import { type Event, type WriteInfo, WriteInfoAuthor } from '../../../gen/api.js';
 import { pastEvents } from '../data/past-events.js';
 import { exitCode, Failure } from '../failure.js';
 import { unsupportedText, writesOf } from '../kv/write-history.js';
@@ -14,7 +14,11 @@ import type { Reversal } from './reversal.js';
 const changesPerWatch = 10_000;
 
 /** Throws unless the endpoint shows authors to this user. */
-export async function authorshipOf(session: Session, user: string, job: Reversal): Promise<Authorship> {
+export async function authorshipOf(
+  session: Session,
+  user: string,
+  job: Pick<Reversal, 'prefix' | 'revision' | 'planRevision'>,
+): Promise<Authorship> {
   await authorsOf(session, [job.planRevision]);
   const { rangeEnd } = spanOf({ prefix: job.prefix }, noBytes);
   return new Authorship(async function* (key) {
@@ -30,17 +34,28 @@ export async function authorshipOf(session: Session, user: string, job: Reversal
   });
 }
 
-/** Reads the next part of the history, and closes its watch, which would buffer values while authors are looked up. */
-async function changesAfter(session: Session, range: Span, afterRevision: number, untilRevision: number) {
+export async function* eventsBetween(
+  session: Session,
+  range: Span,
+  afterRevision: number,
+  untilRevision: number,
+): AsyncGenerator<readonly Event[]> {
   const onCompacted = () => {
     throw EtcdError.of('compacted');
   };
+  // Without fragments, one response may have a thousand revisions, with all their values.
+  yield* pastEvents(
+    await session.channel(),
+    { ...range, fragment: true },
+    { afterRevision, untilRevision, onCompacted },
+  );
+}
+
+/** Reads the next part of the history, and closes its watch, which would buffer values while authors are looked up. */
+async function changesAfter(session: Session, range: Span, afterRevision: number, untilRevision: number) {
   const keysByRevision = new Map<number, Bytes[]>();
   let [count, lastRevision] = [0, 0];
-  // Without fragments, one response may have a thousand revisions, with all their values.
-  const request = { ...range, fragment: true };
-  const span = { afterRevision, untilRevision, onCompacted };
-  for await (const events of pastEvents(await session.channel(), request, span))
+  for await (const events of eventsBetween(session, range, afterRevision, untilRevision))
     for (const { key, modRevision } of events.flatMap(({ kv }) => kv ?? [])) {
       if (++count > changesPerWatch && modRevision > lastRevision) return { keysByRevision, lastRevision };
       keysByRevision.getOrInsert(modRevision, []).push(key.slice());

@@ -1,11 +1,10 @@
 /** Prints the plan of an undo as it is read, and counts its steps. */
-import { text } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
-import { queueOfItemKey } from '../../../recipes/queue/layout.js';
 import { briefValue } from '../data/kubernetes.js';
 import type { Session } from '../session.js';
-import type { Action, Step } from './reversal.js';
+import { type Action, type Step, writeOf } from './reversal.js';
+import { WorkWarnings } from './work-warnings.js';
 
 /** For each action: the label of a key's line, the reason that ends that line, and the words after the count. */
 const wording: Readonly<Record<Action, readonly [label: string, reason: string, summary: string]>> = {
@@ -13,6 +12,8 @@ const wording: Readonly<Record<Action, readonly [label: string, reason: string, 
   recreate: ['recreate', '', 'to recreate'],
   delete: ['delete', '', 'to delete'],
   leased: ['skip', 'has or had a lease', 'to skip, with a lease now or then'],
+  running: ['skip', 'its job is running', 'to skip, of jobs that are running'],
+  moved: ['skip', 'its job is still in the queue', 'to skip, of jobs that are still in their queue'],
   shared: ['skip', 'also written by others', 'to skip, also written by others'],
   index: ['', '', 'of indexes to skip, which clients rebuild'],
   unknownAuthor: ['unknown', 'nobody knows who wrote it', 'with a write whose user is unknown'],
@@ -20,12 +21,11 @@ const wording: Readonly<Record<Action, readonly [label: string, reason: string, 
 
 /** Keeps the question on the screen. A dry run lists every key. */
 const linesPerActionMax = 20;
-const queuesMax = 20;
 
 export class PlanText {
   readonly #session: Session;
   readonly #counts = new Map<string, number>();
-  readonly #jobsByQueue = new Map<string, number>();
+  readonly #warnings = new WorkWarnings();
   #isCut = false;
 
   constructor(session: Session) {
@@ -40,11 +40,10 @@ export class PlanText {
     return this.#counts.size === 0;
   }
 
-  async add({ action, key, old, now }: Step): Promise<void> {
+  async add(step: Step): Promise<void> {
+    const { action, key, old, now } = step;
     this.#counts.set(action, this.count(action) + 1);
-    const queue = action === 'recreate' ? queueOfItemKey(text(key)) : undefined;
-    if (queue !== undefined && (this.#jobsByQueue.has(queue) || this.#jobsByQueue.size < queuesMax))
-      this.#jobsByQueue.set(queue, (this.#jobsByQueue.get(queue) ?? 0) + 1);
+    if (writeOf(step) !== undefined) this.#warnings.add(step);
     const [label, reason] = wording[action];
     if (label === '') return;
     if (this.count(action) > linesPerActionMax && !this.#session.isOn('dry-run')) {
@@ -62,9 +61,6 @@ export class PlanText {
       const count = this.#counts.get(action);
       if (count !== undefined) this.#session.print(`${countText(count, 'key')} ${summary}\n`);
     }
-    for (const [queue, jobs] of this.#jobsByQueue)
-      this.#session.output.err(
-        `Warning: ${countText(jobs, 'job')} would return to the queue ${visibleText(queue)}, and may run again even if finished.\n`,
-      );
+    for (const line of this.#warnings.lines) this.#session.output.err(line);
   }
 }

@@ -3,7 +3,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../../../base/bytes.js';
 import type { Random } from '../../../base/random.js';
-import type { KeyValue } from '../../../gen/api.js';
+import { type Event, EventEventType, type KeyValue } from '../../../gen/api.js';
 import { forSeedsInTurn, ModelCluster } from '../bulk/fixtures/model-cluster.js';
 import { Authorship, author } from './authorship.js';
 import { type Reversal, reverse, stepsOf } from './reversal.js';
@@ -36,7 +36,16 @@ function jobOf(model: ModelCluster, revision: number, by: string | undefined, by
     for (const { key, user } of span.filter((change) => change.key >= text(first)))
       yield { key: utf8(key), author: user === by ? author.user : user === '?' ? author.unknown : author.other };
   }, bytesMax);
-  return { prefix: utf8('app/'), revision, planRevision: model.revision, ...(by !== undefined && { authorship }) };
+  const planRevision = model.revision;
+  async function* eventsUntil(last: number): AsyncGenerator<Event[]> {
+    yield model.changes
+      .filter((change) => planRevision < change.revision && change.revision <= last && change.key.startsWith('app/'))
+      .map(({ key, revision: modRevision, pair }) => {
+        const type = pair ? EventEventType.PUT : EventEventType.DELETE;
+        return { type, kv: pair ?? { key: utf8(key), modRevision } } as Event;
+      });
+  }
+  return { prefix: utf8('app/'), revision, planRevision, eventsUntil, ...(by !== undefined && { authorship }) };
 }
 
 const cutOff = new Error('cut off');
@@ -56,6 +65,8 @@ test('an undo writes what the model says, and keeps and reports what is written 
       const [wanted, planned] = [wantedBy(model, revision, by), new Map(model.pairs)];
       const job = jobOf(model, revision, by, random.pick([300, 3000, 1 << 20]));
       const reported = new Map<string, string>();
+      const writersOf = (key: string) =>
+        model.changes.filter((each) => each.key === key && each.revision > job.planRevision).map(({ user }) => user);
       let requestsLeft = isLast || random.oneIn(2) ? -1 : random.below(12);
       const cluster = model.callerFor('undo', (request) => {
         for (let count = isLast ? 0 : random.below(3); count > 0; count--) write(model, random, keys, 'ada');
@@ -63,6 +74,10 @@ test('an undo writes what the model says, and keeps and reports what is written 
         const response = request();
         for (const { key, pair } of model.changes.slice(first)) {
           ok(wanted.has(key), `${key} is not in the plan`);
+          if (reported.get(key) === 'written') {
+            deepEqual([pair, writersOf(key).slice(-3)], [undefined, ['ada', 'undo', 'undo']], `${key} is taken back`);
+            continue;
+          }
           equal(stateOf(pair), wanted.get(key), key);
           equal(before.get(key), planned.get(key), `a later write of ${key} is lost`);
         }
@@ -76,13 +91,15 @@ test('an undo writes what the model says, and keeps and reports what is written 
       const own = new Set(
         model.changes.filter((each) => each.user === 'undo' && each.revision > job.planRevision).map(({ key }) => key),
       );
-      for (const [key, outcome] of reported) equal(outcome === 'written', own.has(key), key);
+      for (const [key, outcome] of reported) equal(['written', 'takenBack'].includes(outcome), own.has(key), key);
+      for (const [key, outcome] of isComplete ? reported : [])
+        ok(outcome !== 'written' || writersOf(key).slice(-2).join() !== 'ada,undo', `a deletion of ${key} is lost`);
       if (isComplete) deepEqual([...reported.keys()].sort(), [...wanted.keys()].sort());
       if (isLast) equal(wantedBy(model, revision, by).size, 0);
       for (const outcome of [...reported.values(), isComplete ? 'complete' : 'cut off']) seen.add(outcome);
     }
   });
-  deepEqual([...seen].sort(), ['complete', 'conflict', 'cut off', 'written']);
+  deepEqual([...seen].sort(), ['complete', 'conflict', 'cut off', 'takenBack', 'written']);
 });
 
 test("undoing an undo by its own user brings back the state before it, and keeps other users' writes", async () => {

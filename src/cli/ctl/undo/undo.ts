@@ -3,10 +3,11 @@ import { type Bytes, noBytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { visibleText } from '../../../base/text/visible-text.js';
+import { abortable } from '../../../client/abortable.js';
 import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { spanOf } from '../../../client/kv/keys.js';
-import { authService, kvService, type ResponseHeader } from '../../../gen/api.js';
+import { authService, kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { bool, text } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
@@ -21,9 +22,9 @@ import { assumeNoIndexFlag, checkIndexes, invalidatingIndexes } from '../index-c
 import { writesOf } from '../kv/write-history.js';
 import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
-import { authorshipOf } from './past-writes.js';
+import { authorshipOf, eventsBetween } from './past-writes.js';
 import { PlanText } from './plan-text.js';
-import { type Reversal, reverse, stepsOf, writeOf } from './reversal.js';
+import { plannedWrites, type Reversal, reverse, stepsOf, writeOf } from './reversal.js';
 
 export const undoCommand: Command = {
   use: 'undo <prefix> --time T | --rev N',
@@ -31,7 +32,7 @@ export const undoCommand: Command = {
   long: `Returns the keys under a prefix to an earlier time or revision: changed keys get their values back, deleted ones return, and
 new ones are deleted. It needs no backup, but the history must not be compacted. It shows its plan and asks first.
 
-It skips keys that have or had a lease, and keeps whatever is written after the plan.`,
+It skips keys that have or had a lease and jobs that are running, and keeps whatever is written after the plan.`,
   example: '  quoratectl undo /app/ --time "15m ago" --by deploy --dry-run',
   group: groups.keyValue,
   isExtension: true,
@@ -62,11 +63,15 @@ async function undo(session: Session): Promise<void> {
 
 async function jobOf(session: Session): Promise<Reversal> {
   const prefix = argumentBytes(session.onlyArgument('undo takes one prefix'));
+  if (prefix.length === 0) throw badArguments('the prefix must not be empty');
   if (session.isGiven('by') && session.text('by') === '') throw badArguments('--by needs the name of a user');
   const revision = await pastRevision(session);
   if (revision === undefined) throw badArguments('undo needs --time or --rev');
-  const { header } = await session.call(kvService.range, { ...spanOf({ prefix }, noBytes), countOnly: true });
-  const job = { prefix, revision, planRevision: header?.revision ?? 0 };
+  const span = spanOf({ prefix }, noBytes);
+  const { header } = await session.call(kvService.range, { ...span, countOnly: true });
+  const planRevision = header?.revision ?? 0;
+  const eventsUntil = (last: number) => eventsBetween(session, span, planRevision, last);
+  const job = { prefix, revision, planRevision, eventsUntil };
   if (revision > job.planRevision)
     throw failure(`revision ${revision} is in the future: the latest is ${job.planRevision}`);
   return session.isGiven('by') ? { ...job, authorship: await authorshipOf(session, session.text('by'), job) } : job;
@@ -82,24 +87,25 @@ async function showPlan(session: Session, job: Reversal): Promise<number> {
   const cluster = session.bulkCaller();
   const plan = new PlanText(session);
   const mayWriteAll = await mayDelete(cluster, spanOf({ prefix: job.prefix }, noBytes));
-  async function* writes(isShown = false): AsyncGenerator<Write> {
+  async function* shownWrites(): AsyncGenerator<Write> {
     for await (const step of stepsOf(cluster, job)) {
       const write = writeOf(step);
-      if (isShown) await plan.add(step);
-      if (isShown && write && !mayWriteAll && !(await mayDelete(cluster, { key: write.key })))
+      await plan.add(step);
+      if (write && !mayWriteAll && !(await mayDelete(cluster, { key: write.key })))
         throw failure(`permission denied: you may not write ${visibleText(write.key)}. Nothing was changed.`);
       if (write !== undefined) yield write;
     }
-    if (isShown) plan.end();
+    plan.end();
   }
-  await checkIndexes(session, writes(true));
+  await checkIndexes(session, shownWrites());
   if (plan.count('unknownAuthor') > 0)
     throw failure(
       'no running member knows who made some of these writes, so --by cannot be used. Nothing was changed.',
     );
   // A user who has been deleted is still known by the writes.
   if (plan.isEmpty && session.isGiven('by')) await requireUser(session, session.text('by'));
-  await warnOfQuotas(session, { under: job.prefix, writes });
+  const exceedsQuota = await warnOfQuotas(session, { under: job.prefix, writes: () => plannedWrites(cluster, job) });
+  if (exceedsQuota && session.isOn('dry-run')) throw failure('this does not fit the quotas. Nothing was changed.');
   return plan.count('revert', 'recreate', 'delete');
 }
 
@@ -118,6 +124,8 @@ async function requireUser(session: Session, name: string): Promise<void> {
 
 const keptTexts = {
   conflict: 'written after the plan',
+  claimed: 'written or claimed after the plan',
+  takenBack: 'deleted after the plan, so it was recreated only for a moment',
   tooLarge: 'its old value is too large for a conditional write',
   leaseEnded: 'its lease has ended',
 } as const;
@@ -136,21 +144,30 @@ async function carryOut(session: Session, job: Reversal, planned: number): Promi
   session.output.err(`The state before this undo is revision ${job.planRevision}.\n`);
   const signal = cancelSignal();
   const guarded = invalidatingIndexes(session.bulkCaller(signal));
-  let [written, kept, lastRevision, ownRevision] = [0, 0, 0, 0];
+  let [written, kept, ownRevision] = [0, 0, 0];
   const cluster: Pick<Caller, 'call'> = {
     async call(method, request, options) {
       signal.throwIfAborted();
-      const response = await guarded.call(method, request, options);
-      lastRevision = (response as { header?: ResponseHeader }).header?.revision ?? 0;
-      return response;
+      return guarded.call(method, request, options);
     },
   };
+  // A watch waits through an outage, so the signal must end that wait.
+  async function* eventsUntil(revision: number) {
+    const history = job.eventsUntil(revision)[Symbol.asyncIterator]();
+    for (;;) {
+      const next = await abortable(history.next(), signal);
+      if (next.done) return;
+      yield next.value;
+    }
+  }
   try {
-    await reverse(cluster, job, ({ key }, outcome) => {
-      if (outcome === 'written') [written, ownRevision] = [written + 1, lastRevision];
+    await reverse(cluster, { ...job, eventsUntil }, ({ key, unless }, outcome, revision) => {
+      if (outcome === 'written') [written, ownRevision] = [written + 1, revision];
       else {
+        if (outcome === 'takenBack') written--;
         kept++;
-        session.print(`${'kept'.padEnd(9)}${visibleText(key)}  (${keptTexts[outcome]})\n`);
+        const reason = keptTexts[outcome === 'conflict' && unless ? 'claimed' : outcome];
+        session.print(`${'kept'.padEnd(9)}${visibleText(key)}  (${reason})\n`);
       }
     });
   } catch (cause) {

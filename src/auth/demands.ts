@@ -84,6 +84,8 @@ export const methodDemands: Requirements = {
   '/quorate.History/Writes': 'user',
   '/quorate.History/RevisionAt': 'user',
 
+  '/quorate.Indexes/Covering': 'write',
+
   '/grpc.health.v1.Health/Check': 'nothing',
   '/grpc.health.v1.Health/List': 'nothing',
   '/grpc.health.v1.Health/Watch': 'nothing',

@@ -1444,3 +1444,31 @@ export const historyService = {
   writes: { path: '/quorate.History/Writes', request: WritesRequest, response: WritesResponse },
   revisionAt: { path: '/quorate.History/RevisionAt', request: RevisionAtRequest, response: RevisionAtResponse },
 } as const;
+
+export interface CoveringRequest {
+  readonly keys: readonly Bytes[];
+}
+export const CoveringRequest: Table<CoveringRequest> = {
+  fields: () => numbered([
+    ['keys', 'bytes', 'list'],
+  ]),
+};
+
+export interface CoveringResponse {
+  readonly header?: ResponseHeader | undefined;
+  readonly checked: number;
+  readonly indexed: readonly Bytes[];
+  readonly uncertain: readonly Bytes[];
+}
+export const CoveringResponse: Table<CoveringResponse> = {
+  fields: () => numbered([
+    ['header', 'message', 'optional', ResponseHeader],
+    ['checked', 'int'],
+    ['indexed', 'bytes', 'list'],
+    ['uncertain', 'bytes', 'list'],
+  ]),
+};
+
+export const indexesService = {
+  covering: { path: '/quorate.Indexes/Covering', request: CoveringRequest, response: CoveringResponse },
+} as const;

@@ -10,6 +10,7 @@ import { PermissionSchema } from '../gen/authpb/auth_pb.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
 import { RevisionAtRequestSchema, WritesRequestSchema } from '../gen/quoratepb/history_pb.js';
+import { CoveringRequestSchema } from '../gen/quoratepb/indexes_pb.js';
 import * as election from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
 import { backgroundContext, requestField } from '../member/ports/member-api.js';
@@ -167,6 +168,11 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   'v3electionpb.Election/Resign': requestOf(election.ResignRequestSchema, { leader }, ['read e/5', 'write e/5']),
   'quorate.History/Writes': requestOf(WritesRequestSchema, { writes: [{ revision: 2n }] }, ['user', 'root']),
   'quorate.History/RevisionAt': requestOf(RevisionAtRequestSchema, {}, ['user']),
+  'quorate.Indexes/Covering': requestOf(CoveringRequestSchema, { keys: [utf8('a'), utf8('b')] }, [
+    'user',
+    'write a',
+    'write b',
+  ]),
   'grpc.health.v1.Health/Check': requestOf(HealthCheckRequestSchema, {}, []),
   'grpc.health.v1.Health/List': requestOf(HealthListRequestSchema, {}, []),
   'grpc.health.v1.Health/Watch': noChecks,

@@ -34,6 +34,7 @@ import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
 import { Health } from '../rpc/health.js';
 import { historyMethods } from '../rpc/history.js';
+import { indexMethods } from '../rpc/indexes.js';
 import { kvMethods } from '../rpc/kv.js';
 import { LeaderMonitor } from '../rpc/leader-monitor.js';
 import { leaseMethods } from '../rpc/lease.js';
@@ -196,6 +197,7 @@ export function memberServices(
       userLimits,
     }),
     ...historyMethods({ responder, lookup: historyLookup, wallMs: assembled.wallMs }),
+    ...indexMethods(responder, store),
     ...lockMethods(lockDeps),
     ...electionMethods(lockDeps),
     ...health.methods(),

@@ -85,6 +85,9 @@ onPage('an import says what it overwrites, and spares a key that changes after t
   const keys = ['in/new', 'in/plain', 'in/raced', 'in/leased'];
   await dialog.getByLabel('File').setInputFiles(fileOf(keys.map((key) => ({ key, value: 'new' }))));
   await press('Preview');
+  await sees('Some keys have a lease: in/leased.');
+  await dialog.getByLabel('Also change keys that have a lease').check();
+  await press('Preview');
   await sees('Keys to create: 1. Keys to overwrite: 3. Keys that lose their lease, and no longer expire: 1.');
   deepEqual(await listed(), [
     'overwrites in/leased, and removes its lease',
@@ -375,6 +378,13 @@ onPage('a deletion spares locks, and is not offered again after a conflict', asy
   await press('Preview');
   await sees('Some keys belong to locks or elections: held/jobs.');
   equal(await button('Delete 1 key').count(), 0);
+  await putLeased('patroni/leader', 'node1', lease);
+  await type(dialog.getByLabel('Folder'), 'patroni');
+  await press('Preview');
+  await sees('Some keys have a lease: patroni/leader.');
+  await dialog.getByLabel('Also change keys that have a lease').check();
+  await press('Preview');
+  await sees('Keys to delete: 1.');
 });
 
 onPage('a copy names the key that loses its lease, and an export of empty values comes back', async (given) => {
@@ -384,6 +394,9 @@ onPage('a copy names the key that loses its lease, and an export of empty values
   await open('keys', 'c/src');
   await press('Copy or rename…');
   await type(dialog.getByLabel('Destination'), 'c/dst');
+  await press('Preview');
+  await sees('Some keys have a lease: c/dst.');
+  await dialog.getByLabel('Also change keys that have a lease').check();
   await press('Preview');
   await sees('Keys that lose their lease, and no longer expire: 1.');
   equal((await listed())[0], 'overwrites c/dst, and removes its lease');
@@ -398,6 +411,7 @@ onPage('a copy names the key that loses its lease, and an export of empty values
 onPage('an import, a copy and a save invalidate the index of a collection', async (given) => {
   const { dialog, editor, button, open, press, sees } = given;
   const invalidates = async (write) => {
+    await client.put('people#index/', 'quorate index');
     await client.put('people#index/email', '');
     await write();
     equal(await client.get('people#index/email'), undefined);
@@ -407,7 +421,7 @@ onPage('an import, a copy and a save invalidate the index of a collection', asyn
     await press('Import…');
     await dialog.getByLabel('File').setInputFiles(fileOf([{ key: 'people/ada', value: '{"email":"a"}' }]));
     await press('Preview');
-    await sees('Clients will rebuild the indexes of people/.');
+    await sees('This invalidates the indexes of people/.');
     await press('Import');
     await sees('Imported 1 of 1 keys.');
     await press('Close');
@@ -417,7 +431,7 @@ onPage('an import, a copy and a save invalidate the index of a collection', asyn
     await press('Copy or rename…');
     await type(dialog.getByLabel('Destination'), 'people/bob');
     await press('Preview');
-    await sees('Clients will rebuild the indexes of people/.');
+    await sees('This invalidates the indexes of people/.');
     await button('Copy', dialog).last().click();
     await sees('Keys done: 1.');
     await press('Close');

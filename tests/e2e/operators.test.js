@@ -84,7 +84,7 @@ for (const program of ['quorate', 'etcd']) {
     deepEqual([refused.code, (await etcd.get('new/7')).text()], [1, 'precious']);
     match(refused.stderr, /would overwrite 1 key:\n {2}new\/7 \(newer than its source\)\n/);
     match(
-      (await ctl('mv', '--prefix', 'app/small/', 'new/', '--overwrite')).stdout,
+      (await ctl('mv', '--prefix', 'app/small/', 'new/', '--overwrite', '--force-leased')).stdout,
       /^renamed 126 keys in one transaction/,
     );
     equal((await etcd.get('new/7')).lease, lease.id);
@@ -150,4 +150,22 @@ test('any member names the user that holds a lock, and a bundle has no keys or s
   ok(content.includes('"operation": "put"') && content.includes('etcd_server_has_leader'));
   ok(!content.includes('confidential'));
   equal((await ctl('doctor', '--bundle=report.tar.gz')).code, 128);
+});
+
+test('on etcd, a user who may not read the place of an index must say that there is none', async (t) => {
+  const member = await startMember(t, { program: 'etcd' });
+  const [dir, etcd] = [tempDir(t), member.connect()];
+  const ctl = ctlIn(dir, `--endpoints=${member.url}`);
+  const users = etcd.collection('app/users/', undefined, { indexes: { name: { by: (names) => names } } });
+  await users.buildIndexes();
+  await etcd.put('app/json', '["ada"]');
+  await etcd.put('app/text', 'plain');
+  const setUp = ['user add root:r', 'user add ops:r', 'role add ops', 'user grant-role ops ops'];
+  for (const line of [...setUp, 'role grant-permission ops readwrite app/ --prefix', 'auth enable'])
+    await ctl(...line.split(' '));
+  equal((await ctl('--user=ops:r', 'cp', 'app/text', 'app/copy')).stderr, '');
+  const line = ['--user=ops:r', 'cp', 'app/json', 'app/users/eu/ada'];
+  match((await ctl(...line)).stderr, /cannot tell whether app\/ .*--assume-no-index/s);
+  match((await ctl(...line, '--assume-no-index')).stderr, /^Note: this invalidates the indexes of app\/users\//);
+  equal((await ctl('--user=ops:r', 'get', 'app/users#index/name')).stdout, '');
 });

@@ -12,7 +12,8 @@ const { file_authpb_auth } = await load('authpb/auth_pb.js');
 const { file_mvccpb_kv } = await load('mvccpb/kv_pb.js');
 const { file_etcdserverpb_rpc } = await load('etcdserverpb/rpc_pb.js');
 const { file_quoratepb_history } = await load('quoratepb/history_pb.js');
-const files = [file_mvccpb_kv, file_authpb_auth, file_etcdserverpb_rpc, file_quoratepb_history];
+const { file_quoratepb_indexes } = await load('quoratepb/indexes_pb.js');
+const files = [file_mvccpb_kv, file_authpb_auth, file_etcdserverpb_rpc, file_quoratepb_history, file_quoratepb_indexes];
 
 /** Numbers of the enum `ScalarType`. */
 const scalars = { 3: 'int', 4: 'uint', 5: 'int', 8: 'bool', 9: 'string', 12: 'bytes', 13: 'count' };

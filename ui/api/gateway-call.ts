@@ -39,6 +39,7 @@ const paths: Readonly<Record<string, string>> = {
   'Auth/RoleDelete': 'auth/role/delete',
   'Auth/RoleGrantPermission': 'auth/role/grant',
   'Auth/RoleRevokePermission': 'auth/role/revoke',
+  '/quorate.Indexes/Covering': 'indexes/covering',
 };
 
 export const notInBrowser = () =>

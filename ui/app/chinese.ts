@@ -1089,11 +1089,19 @@ export const chinese = {
   'Keys to skip, because they belong to a lock or an index: {n}.': '因属于锁或索引而将跳过的键：{n}。',
   'Skipped {n} of locks or indexes.': '已跳过 {n} 个属于锁或索引的键。',
   'Stop their clients, or release them under Leases and locks.': '请先停止它们的客户端，或在租约与锁的页面释放它们。',
-  'This bypasses an index, so you need write permission for {names}.': '此操作会绕过索引，因此需要 {names} 的写权限。',
-  'Clients will rebuild the indexes of {names}. Unique values are not checked.':
-    '客户端将重建 {names} 的索引。不会检查值的唯一性。',
-  'You may not read whether {names} has an index. If it has, do not go on.':
-    '你无权查看 {names} 是否有索引。如果有，请不要继续。',
+  'This bypasses an index, so you need read and write permission for {key}.':
+    '此操作会绕过索引，因此需要 {key} 的读写权限。',
+  'A client began to index {name} while its records were written. Have it call buildIndexes().':
+    '写入记录期间，有客户端开始为 {name} 建立索引。请让它调用 buildIndexes()。',
+  'You may not read whether {name} has an index. If it has none, use quoratectl with --assume-no-index.':
+    '你无权查看 {name} 是否有索引。如果没有，请使用 quoratectl 并加上 --assume-no-index。',
+  'The empty key {key} may mark an index of {name}. If it does, remove it. If not, use quoratectl with --assume-no-index.':
+    '空键 {key} 可能是 {name} 的索引标记。如果是，请移除它。如果不是，请使用 quoratectl 并加上 --assume-no-index。',
+  'This invalidates the indexes of {names}. Look-ups scan all records until a client has rebuilt them. Unique values are not checked.':
+    '此操作会使 {names} 的索引失效。在客户端重建索引之前，查找会扫描所有记录。不会检查值的唯一性。',
+  'Also change keys that have a lease': '同时更改带有租约的键',
+  'Some keys have a lease: {names}. Their clients may use them as locks. Stop the clients, or tick "Also change keys that have a lease".':
+    '有些键带有租约：{names}。它们的客户端可能将其用作锁。请停止这些客户端，或勾选“同时更改带有租约的键”。',
   'overwrites {key}, and removes its lease': '覆盖 {key}，并移除其租约',
   'Keys done: {n} of {all}.': '已完成的键：{n}，共 {all}。',
   'There are no keys.': '没有键。',

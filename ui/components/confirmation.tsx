@@ -12,6 +12,7 @@ export interface Field {
   readonly label: string;
   readonly isSecret?: boolean;
   readonly isFile?: boolean;
+  readonly isCheckbox?: boolean;
   readonly isOptional?: boolean;
   readonly value?: string;
   readonly placeholder?: string;
@@ -139,6 +140,12 @@ const Affected = ({ effect, isDanger }: { effect: Effect; isDanger: boolean | un
 function FormField({ field }: { field: Field }) {
   const { name, label, isSecret = false, isFile = false, isOptional = false, value, placeholder, options } = field;
   const id = `field-${name}`;
+  if (field.isCheckbox === true)
+    return (
+      <label>
+        <input type="checkbox" name={name} /> {label}
+      </label>
+    );
   return (
     <div class="field">
       <label for={id}>{label}</label>

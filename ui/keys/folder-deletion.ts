@@ -7,14 +7,18 @@ import type { Review } from '../components/action';
 import { whole } from '../components/format';
 import { refresh } from './entries';
 import { outlineOf } from './outline';
-import { locksAmong, requireNoLocks } from './protected-keys';
+import { locksAmong, requireNoLeased, requireNoLocks } from './protected-keys';
 import { type RangeAnswer, range, rangeOf, sendWrite, type TxnAnswer, type Version } from './store';
 
-export async function reviewOf(prefix: Uint8Array, stopped: AbortSignal): Promise<Review> {
+export async function reviewOf(prefix: Uint8Array, forcesLeased: boolean, stopped: AbortSignal): Promise<Review> {
   const { keys, revision } = await countUnder(prefix);
   if (keys === 0) throw new Error(t('No key has this prefix.'));
   const leased = await leasedUnder(prefix, stopped);
   requireNoLocks(locksAmong(leased));
+  requireNoLeased(
+    leased.map(({ key }) => key),
+    forcesLeased,
+  );
   const leaseWarning =
     leased.length > 0
       ? ` ${t('Keys with a lease, whose owners may still use them: {n}.', { n: whole(leased.length) })}`

@@ -2,6 +2,7 @@
 import { equalBytes } from '../../src/base/bytes';
 import { protectionOf } from '../../src/cli/ctl/bulk/protection';
 import { batchesOf, omissionOf, type ParsedPair } from '../../src/cli/ctl/data/pair-file';
+import { IndexKeys } from '../../src/diagnosis/indexes';
 import type { KeyValue } from '../../src/gen/api';
 import { binaryStringOf } from '../api/bytes';
 
@@ -27,10 +28,12 @@ export type LookUp = (
 ) => Promise<readonly (Pick<KeyValue, 'value' | 'modRevision' | 'lease'> | undefined)[]>;
 
 export function planToKeep(pairs: readonly ParsedPair[]): ImportPlan {
+  const indexKeys = new IndexKeys();
+  for (const pair of pairs) indexKeys.add(pair);
   const puts = pairs
-    .filter((pair) => !omissionOf(pair, false))
+    .filter((pair) => !indexKeys.has(pair) && !omissionOf(pair, false))
     .map((pair) => ({ ...pair, revision: 0, losesLease: false }));
-  const omitted = pairs.filter((pair) => omissionOf(pair, false) === 'index').length;
+  const omitted = pairs.filter((pair) => indexKeys.has(pair)).length;
   return { keepsExisting: true, puts, leased: pairs.length - puts.length - omitted, omitted, same: 0 };
 }
 

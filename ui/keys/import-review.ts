@@ -1,9 +1,8 @@
 /** Shows what an import would write, before it does. It is loaded on first use. */
-import { IndexGuard } from '../../src/cli/ctl/bulk/index-guard';
 import { lookUp, runSteps } from '../../src/cli/ctl/bulk/txn-steps';
 import { PairReader } from '../../src/cli/ctl/data/pair-file';
 import type { Caller } from '../../src/client/caller';
-import { kvService } from '../../src/gen/api';
+import { indexesService, kvService } from '../../src/gen/api';
 import { shownKey } from '../api/bytes';
 import { callGateway } from '../api/gateway-call';
 import { t } from '../app/texts';
@@ -12,11 +11,21 @@ import { whole } from '../components/format';
 import { refresh } from './entries';
 import { Import } from './import';
 import { type ImportPlan, type LookUp, planToKeep, planToOverwrite } from './import-plan';
-import { indexWarning } from './index-review';
+import { guardWith, indexWarning } from './index-review';
 import { pairsIn } from './key-file';
+import { requireNoLeased } from './protected-keys';
 import { txnSender } from './txn-sender';
 
-export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running: Operation): Promise<Review> {
+interface Choices {
+  readonly keepsExisting: boolean;
+  readonly forcesLeased: boolean;
+}
+
+export async function reviewOf(
+  file: Uint8Array,
+  { keepsExisting, forcesLeased }: Choices,
+  running: Operation,
+): Promise<Review> {
   const reader = new PairReader();
   const pairs = pairsIn(file, reader);
   if (pairs.length === 0) throw new Error(t('The file has no keys.'));
@@ -29,10 +38,17 @@ export async function reviewOf(file: Uint8Array, keepsExisting: boolean, running
     return runSteps(lookUp(keys), txnSender(running.stopped));
   };
   const plan = keepsExisting ? planToKeep(pairs) : await planToOverwrite(pairs, readKeys);
+  requireNoLeased(
+    plan.puts.flatMap(({ key, losesLease }) => (losesLease ? [key] : [])),
+    forcesLeased,
+  );
   const review = describe(plan, reader.isCutShort);
   const changes = plan.puts.map(({ key, value }) => ({ key, put: { value } }));
   const gateway: Pick<Caller, 'call'> = { call: (method, request) => callGateway(method, request) };
-  const caller = new IndexGuard((txn) => gateway.call(kvService.txn, txn)).around(gateway);
+  const caller = guardWith({
+    txn: (txn) => gateway.call(kvService.txn, txn),
+    covering: (request) => gateway.call(indexesService.covering, request),
+  }).around(gateway);
   return {
     ...review,
     text: review.text + (await indexWarning(changes, running.stopped)),

@@ -149,6 +149,8 @@ test('an overwrite is conditional on the revisions that its plan has seen', asyn
     pair('fresh'),
     pair('lock/9'),
     pair('a#index/b', ''),
+    pair('a#index/b/1/c', ''),
+    pair('b#indexes', ''),
   ];
   const plan = await planToOverwrite(file, async (keys) => keys.map((key) => stored.get(shownKey(key))));
   deepEqual(
@@ -157,7 +159,8 @@ test('an overwrite is conditional on the revisions that its plan has seen', asyn
       ['fresh', 'new', 0, false],
       ['other', 'new', 5, false],
       ['expires', 'new', 7, true],
+      ['b#indexes', '', 0, false],
     ],
   );
-  deepEqual([plan.same, plan.omitted], [1, 2]);
+  deepEqual([plan.same, plan.omitted], [1, 3]);
 });

@@ -1,28 +1,43 @@
-/** What a preview says about indexed collections. It is loaded on first use. */
-import { indexPrefixOf } from '../../src/base/keys/index-keys';
-import { IndexGuard, type KeyChange } from '../../src/cli/ctl/bulk/index-guard';
+/** What the dashboard does and says about indexed collections. It is loaded on first use. */
+import type { IndexCalls } from '../../src/cli/ctl/bulk/index-finder';
+import { IndexGuard, type KeyChange, type Refusal } from '../../src/cli/ctl/bulk/index-guard';
+import type { SendTxn } from '../../src/cli/ctl/bulk/txn-steps';
+import { CoveringRequest, CoveringResponse } from '../../src/gen/api';
+import { fetchJson, paced } from '../api/api';
 import { shownKey } from '../api/bytes';
+import { type Json, jsonOf, messageIn } from '../api/gateway-json';
 import { t } from '../app/texts';
 import { shortList } from './protected-keys';
 import { txnSender } from './txn-sender';
 
-/** Returns sentences to append to a preview. Throws if the user may not invalidate an index that the changes bypass. */
+const refusalTexts = {
+  denied: 'This bypasses an index, so you need read and write permission for {key}.',
+  overtaken: 'A client began to index {name} while its records were written. Have it call buildIndexes().',
+  unreadable: 'You may not read whether {name} has an index. If it has none, use quoratectl with --assume-no-index.',
+  mark: 'The empty key {key} may mark an index of {name}. If it does, remove it. If not, use quoratectl with --assume-no-index.',
+} as const;
+
+const errorOf = ({ reason, collection, key }: Refusal) =>
+  new Error(t(refusalTexts[reason], { name: shownKey(collection), key: shownKey(key) }));
+
+export const guardWith = (calls: IndexCalls): IndexGuard => new IndexGuard(calls, { errorOf });
+
+/** Returns a guard whose look-ups wait out rate limits until the user stops the job. */
+export function guardOf(txn: SendTxn, stopped = new AbortController().signal): IndexGuard {
+  const covering: IndexCalls['covering'] = async (request) => {
+    const ask = () => fetchJson<Json>('v3/indexes/covering', jsonOf(CoveringRequest, request));
+    return messageIn(CoveringResponse, await paced(ask, stopped));
+  };
+  return guardWith({ txn, covering });
+}
+
+/** Returns sentences to append to a preview. Throws if the changes could leave an index wrong. */
 export async function indexWarning(
   changes: AsyncIterable<KeyChange> | Iterable<KeyChange>,
   stopped: AbortSignal,
 ): Promise<string> {
-  const { indexed, denied, unchecked } = await new IndexGuard(txnSender(stopped)).check(changes);
-  const names = (prefixes: readonly Uint8Array[]) => ({ names: shortList(prefixes.map(shownKey)) });
-  if (denied.length > 0)
-    throw new Error(
-      t('This bypasses an index, so you need write permission for {names}.', names(denied.map(indexPrefixOf))),
-    );
-  return [
-    indexed.length > 0 &&
-      t('Clients will rebuild the indexes of {names}. Unique values are not checked.', names(indexed)),
-    unchecked.length > 0 &&
-      t('You may not read whether {names} has an index. If it has, do not go on.', names(unchecked)),
-  ]
-    .map((sentence) => (sentence ? ` ${sentence}` : ''))
-    .join('');
+  const indexed = await guardOf(txnSender(stopped), stopped).check(changes);
+  if (indexed.length === 0) return '';
+  const names = shortList(indexed.map(shownKey));
+  return ` ${t('This invalidates the indexes of {names}. Look-ups scan all records until a client has rebuilt them. Unique values are not checked.', { names })}`;
 }

@@ -18,6 +18,18 @@ export function requireNoLocks(locks: readonly Uint8Array[]): void {
   );
 }
 
+/** Throws if a change would take keys with a lease from their owners, and the user has not asked for that. */
+export function requireNoLeased(keys: readonly Uint8Array[], forcesLeased: boolean | undefined): void {
+  if (keys.length === 0 || forcesLeased === true) return;
+  const names = shortList(keys.slice(0, namesShown + 1).map(shownKey));
+  throw new Error(
+    t(
+      'Some keys have a lease: {names}. Their clients may use them as locks. Stop the clients, or tick "Also change keys that have a lease".',
+      { names },
+    ),
+  );
+}
+
 export const locksAmong = (versions: readonly Version[]): Uint8Array[] =>
   versions.flatMap(({ key, value, lease }) => {
     const name = lockNameOf({ key, value, lease: BigInt(lease) });

@@ -5,6 +5,7 @@ import { typedKey } from '../api/bytes';
 import { t } from '../app/texts';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { refresh } from './entries';
+import { forcesLeasedIn, leasedField } from './leased-field';
 
 const jobIn = (form: FormData): Relocation => ({
   kind: form.get('kind') === 'move' ? 'move' : 'copy',
@@ -12,6 +13,7 @@ const jobIn = (form: FormData): Relocation => ({
   to: typedKey(textIn(form, 'to')),
   isPrefix: form.get('scope') === 'prefix',
   onlyPlanned: true,
+  forcesLeased: forcesLeasedIn(form),
 });
 
 /** `from` is the selected key or folder, as it is shown. It may be empty. */
@@ -27,7 +29,12 @@ export function relocateDialog(from: string, isFolder: boolean): Confirmation {
     ),
     command(form) {
       const { kind, from, to, isPrefix } = jobIn(form);
-      return shellCommand(kind === 'move' ? 'quoratectl mv' : 'quoratectl cp', { prefix: isPrefix }, from, to);
+      return shellCommand(
+        kind === 'move' ? 'quoratectl mv' : 'quoratectl cp',
+        { prefix: isPrefix, 'force-leased': forcesLeasedIn(form) },
+        from,
+        to,
+      );
     },
     label: t('Preview'),
     fields: [
@@ -42,6 +49,7 @@ export function relocateDialog(from: string, isFolder: boolean): Confirmation {
       { name: 'from', label: t('Source'), value: from },
       { name: 'scope', label: t('Scope'), options: from === '' || isFolder ? scopes.toReversed() : scopes },
       { name: 'to', label: t('Destination'), value: from },
+      leasedField(),
     ],
     run: async (form, running) => (await import('./relocate')).reviewOf(jobIn(form), running, () => void refresh()),
   };

@@ -1,5 +1,5 @@
 /** Copies or renames through the gateway, with the decisions of `quoratectl cp` and `mv`. It is loaded on first use. */
-import { IndexGuard, type KeyChange } from '../../src/cli/ctl/bulk/index-guard';
+import type { KeyChange } from '../../src/cli/ctl/bulk/index-guard';
 import { runSteps } from '../../src/cli/ctl/bulk/txn-steps';
 import {
   destinationOf,
@@ -16,9 +16,9 @@ import { errorMessage, mayHaveApplied } from '../api/errors';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
-import { indexWarning } from './index-review';
+import { guardOf, indexWarning } from './index-review';
 import { outlineOf } from './outline';
-import { requireNoLocks } from './protected-keys';
+import { requireNoLeased, requireNoLocks } from './protected-keys';
 import { get, rangeOf } from './store';
 import { txnSender } from './txn-sender';
 
@@ -30,10 +30,10 @@ async function namesOf(job: Relocation): Promise<readonly string[]> {
   return job.isPrefix ? outlineOf(job.from, line) : [line(job.from)];
 }
 
-async function* putsOf(job: Relocation): AsyncGenerator<KeyChange> {
+async function* putsOf(job: Relocation, { indexKeys }: Plan): AsyncGenerator<KeyChange> {
   for await (const page of job.isPrefix ? rangeOf(job.from, 0) : [[await get(job.from)]])
     for (const source of page)
-      if (source !== undefined && !isOmitted(job, { ...source, lease: BigInt(source.lease) }))
+      if (source !== undefined && !isOmitted(job, { ...source, lease: BigInt(source.lease) }, indexKeys))
         yield { key: destinationOf(job, source.key), put: { value: source.value } };
 }
 
@@ -43,16 +43,11 @@ const replacedTexts = {
   ofSource: "overwrites {key}, which gets its source's lease",
 } as const;
 
-function leaseWarning({ kind }: Relocation, { replaced, leased, omitted }: Plan): string {
+function leaseWarning({ replaced, leased, omitted }: Plan): string {
+  const detached = replaced.filter(({ lease }) => lease === 'removed').length;
   const counts = [
-    [
-      'Keys that lose their lease, and no longer expire: {n}.',
-      replaced.filter(({ lease }) => lease === 'removed').length,
-    ],
-    [
-      'Keys with a lease, whose owners may still use them: {n}.',
-      (kind === 'move' ? leased : 0) + replaced.filter(({ lease }) => lease === 'ofSource').length,
-    ],
+    ['Keys that lose their lease, and no longer expire: {n}.', detached],
+    ['Keys with a lease, whose owners may still use them: {n}.', leased.length - detached],
     ['Keys to skip, because they belong to a lock or an index: {n}.', omitted],
   ] as const;
   return counts.map(([text, n]) => (n === 0 ? '' : ` ${t(text, { n: whole(n) })}`)).join('');
@@ -65,6 +60,7 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
   if (plan.keys === 0) throw new Error(t('No such key exists.'));
   const { keys, replaced, fitsOneTxn, locks } = plan;
   requireNoLocks(locks);
+  requireNoLeased(plan.leased, job.forcesLeased);
   const isUnleased = ({ lease }: ReplacedKey) => Number(lease === 'none');
   const leasedFirst = replaced.toSorted((a, b) => isUnleased(a) - isUnleased(b));
   const how = fitsOneTxn
@@ -73,7 +69,7 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
   const loss =
     replaced.length === 0 ? t('Nothing is overwritten.') : t('Keys to overwrite: {n}.', { n: whole(replaced.length) });
   return {
-    text: `${how} ${loss}${leaseWarning(job, plan)}${await indexWarning(putsOf(job), stopped)}`,
+    text: `${how} ${loss}${leaseWarning(plan)}${await indexWarning(putsOf(job, plan), stopped)}`,
     items: [
       ...leasedFirst.slice(0, replacedShown).map(({ key, lease }) => t(replacedTexts[lease], { key: shownKey(key) })),
       ...(replaced.length > replacedShown ? [t('and {n} more', { n: whole(replaced.length - replacedShown) })] : []),
@@ -102,7 +98,7 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
   const account = () =>
     `${partly()} ${isUncertain ? `${t('The last transaction may also have been applied.')} ` : ''}${t('You can safely do it again.')}`;
   // The user has agreed to one transaction if the plan promised that.
-  const outcome = await runSteps(run.steps(plan.fitsOneTxn), new IndexGuard(sendTracked).send).catch(
+  const outcome = await runSteps(run.steps(plan.fitsOneTxn), guardOf(sendTracked, stopped).send).catch(
     (cause: unknown) => {
       if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${account()}`);
     },

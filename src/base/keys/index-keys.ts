@@ -5,7 +5,7 @@
  *     users#index/email                        a mark: exists once that index is built
  *     users#index/email/"ada@example.com"/ada  an entry, with the lease of the record `ada`
  *
- * All have an empty value. They lie outside the collection's prefix, because a record may have any key.
+ * Marks and entries have an empty value. They lie outside the collection's prefix, because a record may have any key.
  *
  * A tool that writes records cannot compute their entries, so its transaction deletes the marks and the token. A build
  * creates the token if it is missing, and sets its marks only if that token has survived. It then puts the token again,
@@ -14,16 +14,14 @@
 import { type Bytes, concatBytes, text, utf8 } from '../bytes.js';
 
 export const indexInfix = '#index';
+/** Tells a token from another program's key of the same name. It is not JSON, so it is never taken for a record. */
+export const tokenValue = 'quorate index';
 
 /** The prefix of a collection's index keys, which is also the key of its build token. */
 export const indexPrefixOf = (collection: Bytes): Bytes =>
   concatBytes([collection.subarray(0, -1), utf8(indexInfix), collection.subarray(-1)]);
 
 export const mentionsIndex = (key: Bytes): boolean => text(key).includes(indexInfix);
-
-/** Whether a pair is a token, a mark or an entry. */
-export const isIndexPair = ({ key, value }: { readonly key: Bytes; readonly value: Bytes }): boolean =>
-  value.length === 0 && /#index[^#](?:[\w.-]+(?:\/.+\/.*)?)?$/s.test(text(key));
 
 /** Collections hold JSON, so no index can miss any other value. */
 export function mayBeRecord(value: Bytes): boolean {

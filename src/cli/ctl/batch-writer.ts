@@ -13,6 +13,8 @@ export interface Write {
   readonly modRevision?: number | undefined;
   /** If set, the write is also skipped while this other key exists. It needs `modRevision` and `isStrict`. */
   readonly unless?: Bytes | undefined;
+  /** If true, the write is skipped if the key has a lease. A value that fits no transaction is written regardless. */
+  readonly sparesLeased?: boolean;
   /** The new value, or undefined to delete the key. */
   readonly put: { readonly value: Bytes; readonly lease?: bigint } | undefined;
   /** If the value fits no transaction, the outcome is `tooLarge`. By default, `modRevision` is then checked by a read. */
@@ -64,7 +66,7 @@ export class BatchWriter {
     if (batch.length === 1) return this.#onResult(first, await this.#sendOne(first));
     try {
       const success = batch.map((write) =>
-        write.modRevision === undefined ? opOf(write) : { requestTxn: txnOf(write) },
+        write.modRevision === undefined && !write.sparesLeased ? opOf(write) : { requestTxn: txnOf(write) },
       );
       const { responses } = await this.#caller.call(kvService.txn, { success });
       for (const [i, write] of batch.entries())
@@ -121,5 +123,6 @@ function txnOf(write: Write): Init<TxnRequest> {
   const { key, modRevision, unless } = write;
   const compare = modRevision === undefined ? [] : [{ key, target: CompareCompareTarget.MOD, modRevision }];
   if (unless !== undefined) compare.push({ key: unless, target: CompareCompareTarget.MOD, modRevision: 0 });
-  return { compare, success: [opOf(write)] };
+  const unleased = write.sparesLeased ? [{ key, target: CompareCompareTarget.LEASE, lease: 0n }] : [];
+  return { compare: [...compare, ...unleased], success: [opOf(write)] };
 }

@@ -1,50 +1,60 @@
 /** What the commands that write many keys do about indexed collections. */
-import type { Bytes } from '../../base/bytes.js';
-import { indexPrefixOf } from '../../base/keys/index-keys.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../../client/caller.js';
-import { kvService } from '../../gen/api.js';
+import { indexesService, kvService } from '../../gen/api.js';
 import { bool } from '../flags.js';
-import { IndexGuard, type KeyChange } from './bulk/index-guard.js';
+import { IndexGuard, type KeyChange, type Refusal } from './bulk/index-guard.js';
 import { exitCode, Failure } from './failure.js';
 import type { Session } from './session.js';
 
 export const assumeNoIndexFlag = bool(
   'assume-no-index',
-  'write JSON objects even where you may not read whether they are an indexed collection',
+  'go on where the command cannot tell whether keys belong to an indexed collection',
 );
 
 type Cluster = Pick<Caller, 'call'>;
 
-const guardOf = (cluster: Cluster, prefixBytesMax?: number) =>
-  new IndexGuard((txn) => cluster.call(kvService.txn, txn), prefixBytesMax);
+function refusalText(refusal: Refusal): string {
+  const [collection, key] = [visibleText(refusal.collection), visibleText(refusal.key)];
+  switch (refusal.reason) {
+    case 'denied':
+      return `this would bypass the indexes of ${collection}. To have them rebuilt, you need read and write permission for ${key}`;
+    case 'overtaken':
+      return `a client began to index ${collection} while its records were written, so the indexes may lack some. Have it call buildIndexes(). To go on, you need read and write permission for ${key}`;
+    case 'unreadable':
+      return `cannot tell whether ${collection} is an indexed collection of quorate/client, without read permission for ${key}\nIf it is not, add --${assumeNoIndexFlag.name}.`;
+    case 'mark':
+      return `cannot tell whether the empty key ${key} marks an index of quorate/client for ${collection}\nIf it does, remove it, and clients will rebuild the index. If it does not, add --${assumeNoIndexFlag.name}.`;
+  }
+}
+
+function guardOf(session: Session, cluster: Cluster, { note = '', prefixBytesMax = Number.POSITIVE_INFINITY }) {
+  return new IndexGuard(
+    {
+      txn: (txn) => cluster.call(kvService.txn, txn),
+      covering: (request) => cluster.call(indexesService.covering, request),
+    },
+    {
+      errorOf: (refusal) => new Failure(refusalText(refusal) + note, exitCode.error),
+      assumesNoIndex: session.isOn(assumeNoIndexFlag.name),
+      prefixBytesMax,
+    },
+  );
+}
 
 /** Returns a caller whose writes invalidate the indexes that they bypass. */
-export const invalidatingIndexes = (cluster: Cluster, prefixBytesMax?: number): Cluster =>
-  guardOf(cluster, prefixBytesMax).around(cluster);
+export const invalidatingIndexes = (session: Session, cluster: Cluster, prefixBytesMax?: number): Cluster =>
+  guardOf(session, cluster, prefixBytesMax === undefined ? {} : { prefixBytesMax }).around(cluster);
 
 const namesMax = 5;
 
-const names = (prefixes: readonly Bytes[]): string =>
-  [
-    ...prefixes.slice(0, namesMax).map((each) => visibleText(each)),
-    ...(prefixes.length > namesMax ? ['...'] : []),
-  ].join(', ');
-
 /** Call this before the first write. It throws if the writes could leave an index wrong, and names those they reset. */
 export async function checkIndexes(session: Session, changes: AsyncIterable<KeyChange>): Promise<void> {
-  const { indexed, denied, unchecked } = await guardOf(session.bulkCaller()).check(changes);
-  const fail = (text: string) => new Failure(`${text}\nNothing was changed.`, exitCode.error);
-  if (denied.length > 0)
-    throw fail(
-      `this would bypass the indexes of ${names(denied)}. To have them rebuilt, you need write permission for ${names(denied.map(indexPrefixOf))}`,
-    );
-  if (unchecked.length > 0 && !session.isOn(assumeNoIndexFlag.name))
-    throw fail(
-      `cannot tell whether ${names(unchecked)} is an indexed collection of quorate/client, without read permission for ${names(unchecked.map(indexPrefixOf))}\nIf it is not, add --${assumeNoIndexFlag.name}.`,
-    );
-  if (indexed.length > 0)
-    session.output.err(
-      `Note: this invalidates the indexes of ${names(indexed)}, which clients then rebuild. Unique values are not checked: call buildIndexes() afterwards to find duplicates.\n`,
-    );
+  const indexed = await guardOf(session, session.bulkCaller(), { note: '\nNothing was changed.' }).check(changes);
+  if (indexed.length === 0) return;
+  const names = indexed.slice(0, namesMax).map((each) => visibleText(each));
+  session.output.err(
+    `Note: this invalidates the indexes of ${names.join(', ')}${indexed.length > namesMax ? ', ...' : ''}. Look-ups scan all records until a client that may write the indexes has rebuilt them.
+The records are not checked: call buildIndexes() afterwards. It reports duplicates, and records that cannot be indexed, which block writes of unique values.\n`,
+  );
 }

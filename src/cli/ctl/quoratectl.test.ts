@@ -177,13 +177,14 @@ test('exported keys can be imported, and bytes stay as they are', async () => {
   match((await type('', 'import', file)).out, /line 1 is not UTF-8/);
 });
 
-test('import says how many of the keys that it overwrites lose their lease', async () => {
+test('import overwrites a key with a lease only if it is told to', async () => {
   const lease = /lease (\w+)/.exec(await out('lease', 'grant', '600'))?.[1];
   await out('put', 'detached/a', 'old', `--lease=${lease}`);
   const file = join(home, 'detached.jsonl');
   writeFileSync(file, '{"key":"detached/a","value":"1"}\n{"key":"detached/b","value":"1"}\n');
   equal((await run('import', file, '--keep-existing')).err, '');
-  match((await run('import', file)).err, /removed the lease of 1 key,/);
+  match((await run('import', file)).err, /did not overwrite 1 key with a lease:\n {2}detached\/a\n/);
+  equal((await run('import', file, '--force-leased')).err, '');
   equal((await run('import', file)).err, '');
 });
 

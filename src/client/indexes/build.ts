@@ -9,6 +9,7 @@
  */
 import { type Bytes, concatBytes } from '../../base/bytes.js';
 import { errorText } from '../../base/error-text.js';
+import { tokenValue } from '../../base/keys/index-keys.js';
 import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../caller.js';
 import type { Remaining } from '../deadline.js';
@@ -61,6 +62,9 @@ async function commitAll<Read>(entries: Entries<Read>, operations: Operation<unk
   }
 }
 
+/** An index cannot be built, because of a record or a missing permission. */
+export class BuildError extends Error {}
+
 /** A record that cannot be indexed, and so keeps an index from being complete. */
 export interface Obstacle {
   readonly index: string;
@@ -71,7 +75,7 @@ export interface Obstacle {
 export function obstacleOf(index: string, { key, keyBytes }: Pair<unknown>, cause: unknown): Obstacle {
   const advice = 'delete it, or fix it through a collection without indexes and call buildIndexes()';
   const message = `index '${index}': the record '${visibleText(key)}' cannot be indexed: ${errorText(cause)} (${advice})`;
-  return { index, key: keyBytes.slice(), error: new Error(message, { cause }) };
+  return { index, key: keyBytes.slice(), error: new BuildError(message, { cause }) };
 }
 
 /** With two obstacles, a write to one of them still knows of another. */
@@ -82,7 +86,7 @@ export async function addEntries<Read>(unpaced: Entries<Read>, remaining: Remain
   const entries = unpaced.paced();
   const { layout } = entries;
   const token = entries.at('');
-  const begin = entries.txn([token.version.equals(0)]).then(token.put(''));
+  const begin = entries.txn([token.value.equals(tokenValue)]).else(token.put(tokenValue));
   // The revision is that of this put, or one at which the token existed.
   const { revision } = await begin.commit(remaining());
   const obstacles = new Map([...layout.indexes.keys()].map((index) => [index, [] as Obstacle[]]));
@@ -101,7 +105,7 @@ export async function addEntries<Read>(unpaced: Entries<Read>, remaining: Remain
     for (const chunk of chunksOf(records.flatMap(ifUnchanged))) await commitAll(entries, chunk, remaining);
   const markers = [...obstacles].flatMap(([index, known]) => (known.length === 0 ? [entries.at(index).put('')] : []));
   const hasSurvived = [token.version.greaterThan(0), token.createRevision.lessThan(revision + 1)];
-  for (const marker of markers) await entries.txn(hasSurvived).then(marker, token.put('')).commit(remaining());
+  for (const marker of markers) await entries.txn(hasSurvived).then(marker, token.put(tokenValue)).commit(remaining());
   return [...obstacles.values()].flat();
 }
 

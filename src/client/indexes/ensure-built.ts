@@ -5,7 +5,7 @@ import { EtcdError } from '../errors.js';
 import { KeyRef } from '../kv/operation.js';
 import { perClient } from '../per-client.js';
 import { signalOf } from '../time-limit.js';
-import { addEntries, type Obstacle, obstacleOf } from './build.js';
+import { addEntries, BuildError, type Obstacle, obstacleOf } from './build.js';
 import type { Entries } from './entries.js';
 
 /** The builds that a client has in progress, so that concurrent calls share one. */
@@ -74,7 +74,9 @@ async function build<Read>(
   const found = await abortable(running, signalOf({ signal, timeoutMs: leftMs })).catch((cause: unknown) => {
     if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
     const advice = 'call buildIndexes() as a user who may read the records and write the index';
-    throw new Error(`index '${unbuilt[0]}' has not been built, and this user may not build it: ${advice}`, { cause });
+    throw new BuildError(`index '${unbuilt[0]}' has not been built, and this user may not build it: ${advice}`, {
+      cause,
+    });
   });
   const obstacle = found.find(matters);
   if (obstacle !== undefined) throw obstacle.error;

@@ -5,7 +5,7 @@
  * programs can leave entries stale, so a look-up needs the record to confirm an entry. Only an entry that its record
  * refutes is removed, or gives up its unique value.
  */
-import { concatBytes } from '../../base/bytes.js';
+import { type Bytes, concatBytes } from '../../base/bytes.js';
 import type { Caller } from '../caller.js';
 import type { Remaining } from '../deadline.js';
 import { EtcdError, exceedsTxnLimits } from '../errors.js';
@@ -37,6 +37,11 @@ export interface FindOptions {
   readonly limit?: number | undefined;
   /** Returns only records whose keys come after this one. To get the next page, pass the last key of the one before. */
   readonly after?: Key | undefined;
+}
+
+interface Search extends FindOptions {
+  /** Reads all records instead of the index, which is not complete. */
+  readonly scans?: boolean;
 }
 
 export class Entries<Read> {
@@ -96,18 +101,18 @@ export class Entries<Read> {
   }
 
   /** Returns the records that have a term, all at one revision. */
-  find(term: Term, options: FindOptions, remaining: Remaining): Promise<Pair<Read>[]> {
+  find(term: Term, options: Search, remaining: Remaining): Promise<Pair<Read>[]> {
     return this.#collect(term, options, remaining, (record) => record);
   }
 
-  async count(term: Term, { revision }: FindOptions, remaining: Remaining): Promise<number> {
-    return (await this.#collect(term, { revision }, remaining, () => true)).length;
+  async count(term: Term, { revision, scans = false }: Search, remaining: Remaining): Promise<number> {
+    return (await this.#collect(term, { revision, scans }, remaining, () => true)).length;
   }
 
   /** Starts over if the revision that it has chosen is compacted. */
   async #collect<Kept>(
     term: Term,
-    options: FindOptions,
+    options: Search,
     remaining: Remaining,
     keep: (record: Pair<Read>) => Kept,
   ): Promise<Kept[]> {
@@ -118,6 +123,11 @@ export class Entries<Read> {
     const range = { from: this.layout.entryKey(term, first), to: `${term.prefix.slice(0, -1)}0` };
     const found: Kept[] = [];
     try {
+      if (options.scans) {
+        for await (const record of this.#scan(term, first, { revision }, remaining))
+          if (found.push(keep(record)) === limit) break;
+        return found;
+      }
       // First read only as many records as are missing, because the others are needed only if an entry is stale.
       for await (const page of this.pages(range, { revision }, remaining))
         for (const entries of [page.entries.splice(0, limit - found.length), page.entries]) {
@@ -131,6 +141,24 @@ export class Entries<Read> {
       return this.#collect(term, options, remaining, keep);
     }
     return found;
+  }
+
+  /** Yields the records from the key `first` on that have a term, all at one revision. */
+  async *#scan(term: Term, first: Uint8Array, read: ReadOptions, remaining: Remaining) {
+    const { layout } = this;
+    const span = { ...layout.records.span({ prefix: '' }), key: concatBytes([layout.records.within, first as Bytes]) };
+    const caller = withDeadline(this.parts.caller, remaining);
+    for await (const { kvs, revision } of pagesOf(caller, rangeRequest(span, read), remaining()))
+      for (const record of kvs.map((stored) => layout.records.pair(stored))) {
+        let hasTerm = layout.hasTerm(record, term);
+        if (hasTerm === 'unknown') {
+          // Another program may have been able to index the record.
+          const get = this.at(layout.entryKey(term, record.keyBytes)).get({ revision });
+          const [entry] = (await this.paced().txn().then(get).commit(remaining())).results;
+          hasTerm = entry !== undefined && layout.confirms(record, entry) === true;
+        }
+        if (hasTerm) yield record;
+      }
   }
 
   /** Yields entries at one revision, in pages that fit into a transaction. An empty range yields one empty page. */

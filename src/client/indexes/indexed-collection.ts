@@ -3,7 +3,8 @@
 import { checkerFor, filters } from '../../base/call-options.js';
 import type { CallOptions } from '../caller.js';
 import { Collection } from '../collection.js';
-import { Deadline, type Remaining } from '../deadline.js';
+import { Deadline } from '../deadline.js';
+import { EtcdError } from '../errors.js';
 import type { PendingPut } from '../kv/expiring-put.js';
 import { bytesOf, isOneKey, type Key, type KeyRange, type Keys } from '../kv/keys.js';
 import type { KeyRef, Operation, RangeRef } from '../kv/operation.js';
@@ -12,7 +13,7 @@ import type { AttachOptions, DeleteOptions, DeleteResult, PutOptions, PutResult,
 import type { Space } from '../kv/space.js';
 import { checkAtOptions } from '../mistyped-options.js';
 import type { ClientParts } from '../parts.js';
-import { addEntries, checkEntries } from './build.js';
+import { addEntries, BuildError, checkEntries } from './build.js';
 import { ensureBuilt, unbuiltOf } from './ensure-built.js';
 import { Entries, type FindOptions } from './entries.js';
 import { IndexedKeyRef, IndexedRangeRef } from './indexed-refs.js';
@@ -49,7 +50,8 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
 
   /**
    * Returns the records that have `value` in an index, in key order and at a single revision. Each record is verified,
-   * so it has that value even if another program has changed the collection.
+   * so it has that value even if another program has changed the collection. If the index is not built, and this
+   * client cannot build it, the call reads all records instead.
    *
    *     const [ada] = await users.find('email', 'ada@example.com');
    *     const nextPage = await users.find('team', 'math', { limit: 100, after: page.at(-1)?.key });
@@ -59,7 +61,9 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
     const { limit = 0 } = options;
     if (!(limit >= 0 && Math.floor(limit) === limit)) throw new TypeError(`limit must be a whole number, not ${limit}`);
     const term = this.#entries.layout.term(index, value);
-    return this.#entries.find(term, options, await this.#whenBuilt(index, options));
+    const deadline = new Deadline(options);
+    const scans = await this.#mustScan(index, options, deadline);
+    return this.#entries.find(term, { ...options, scans }, deadline.remaining);
   }
 
   /** Returns the number of records that `find` would return. It verifies each of them too, but keeps none in memory. */
@@ -70,15 +74,22 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
   ): Promise<number> {
     checkCountOptions(options);
     const term = this.#entries.layout.term(index, value);
-    return this.#entries.count(term, options, await this.#whenBuilt(index, options));
+    const deadline = new Deadline(options);
+    const scans = await this.#mustScan(index, options, deadline);
+    return this.#entries.count(term, { ...options, scans }, deadline.remaining);
   }
 
-  async #whenBuilt(index: Name, options: FindOptions & CallOptions): Promise<Remaining> {
-    const [deadline, { revision }] = [new Deadline(options), options];
-    if (!revision) await ensureBuilt(this.#entries, [index], deadline);
-    else if ((await unbuiltOf(this.#entries, [index], deadline.remaining, revision)).length > 0)
-      throw new RangeError(`index '${index}' was not built at revision ${revision}`);
-    return deadline.remaining;
+  /** Builds the index if necessary. Resolves to true if it cannot be used. */
+  async #mustScan(index: Name, { revision }: FindOptions, deadline: Deadline): Promise<boolean> {
+    if (revision) return (await unbuiltOf(this.#entries, [index], deadline.remaining, revision)).length > 0;
+    try {
+      await ensureBuilt(this.#entries, [index], deadline);
+      return false;
+    } catch (cause) {
+      if (cause instanceof BuildError || (cause instanceof EtcdError && cause.is('noSpace', 'quotaExceeded')))
+        return true;
+      throw cause;
+    }
   }
 
   /**
@@ -86,8 +97,8 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
    * builds it too, so use this method to do that ahead of time, or after writes that bypassed the indexes.
    *
    * If records share a unique value, or one cannot be indexed, the call indexes all others and then throws. A new index
-   * that lacks a record is not used: `find`, and writes of a value that is unique in it, throw until that record is
-   * fixed or deleted.
+   * that lacks a record is not used: until that record is fixed or deleted, `find` reads all records, and writes of
+   * a value that is unique in it throw.
    */
   async buildIndexes(options: CallOptions = {}): Promise<void> {
     checkBuildOptions(options);

@@ -106,7 +106,7 @@ test('the first call that needs an index builds it, while records are written', 
   deepEqual([(await users.find('tags', 'old')).length, (await users.find('tags', 'new')).length], [300, 50]);
   equal((await entriesIn('older')).length, 1 + 2 * 300 + 50);
   deepEqual(await keysOf(users.find('tags', 'old', { limit: 2 })), ['100', '101']);
-  await rejects(users.find('email', 'taken', { revision }), /not built at revision/);
+  deepEqual(await keysOf(users.find('email', 'taken', { revision })), ['first']);
   const before = (await users.list('100')).revision;
   await users.delete('100');
   deepEqual(await keysOf(users.find('tags', 100, { revision: before })), ['100']);

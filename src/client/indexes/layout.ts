@@ -90,6 +90,15 @@ export class IndexLayout<Read> {
     }
   }
 
+  /** Whether a record has a term, even among more values than an index takes. Unknown if the schema or `by` rejects it. */
+  hasTerm(record: Pair<Read>, { index, value }: Term): boolean | 'unknown' {
+    try {
+      return [this.indexes.get(index)?.by(record.peek())].flat().includes(value);
+    } catch {
+      return 'unknown';
+    }
+  }
+
   entryKey({ prefix }: Term, recordKey: Uint8Array): Bytes {
     return concatBytes([utf8(prefix), recordKey as Bytes]);
   }

@@ -34,6 +34,9 @@ test('a record that fails the schema is found, and keeps its unique value', asyn
   await rejects(older.buildIndexes(), /the record 'ada' cannot be indexed/);
   deepEqual(await keysOf(older.find('email', 'a')), ['ada']);
   await rejects(older.put('eve', { email: 'a' }), UniqueIndexError);
+  await etcd.delete('schema#index/email');
+  deepEqual(await keysOf(older.find('email', 'a')), ['ada']);
+  await etcd.put('schema#index/email', '');
   // Its entries would keep the old lease.
   await rejects(older.attach('ada', undefined), /unknown role/);
   await etcd.collection<User>('schema/').put('ada', { email: 'a', role: 'guest' });
@@ -46,7 +49,9 @@ test('an index that throws for a record fails alone', async () => {
   await etcd.collection('second/', undefined, { indexes: { email } }).put('ada', { email: 'a' });
   const users = etcd.collection('second/', undefined, { indexes: { email, city } });
   await rejects(users.buildIndexes(), /the record 'ada' cannot be indexed/);
-  await rejects(users.find('city', 'c'), /the record 'ada' cannot be indexed/);
+  await etcd.collection<User>('second/').put('bob', { address: { city: 'b' } });
+  deepEqual([await keysOf(users.find('city', 'b')), await users.countBy('city', 'c')], [['bob'], 0]);
+  await users.delete('bob');
   deepEqual(await keysOf(users.find('email', 'a')), ['ada']);
   await rejects(users.put('eve', { email: 'a', address: { city: 'c' } }), UniqueIndexError);
   await users.put('ada', { email: 'b', address: { city: 'c' } });
@@ -64,8 +69,9 @@ test('a build marks only the indexes that are complete, and is not repeated in v
   const users = client.collection('lazy/', undefined, { indexes: { email, tags } });
   for (const value of ['a', 'b']) await rejects(users.put('eve', { email: value }), UniqueIndexError);
   const before = sent.requests;
-  await rejects(users.find('tags', 0), /the record 'bob' cannot be indexed/);
-  ok(sent.requests - before <= 2);
+  deepEqual(await keysOf(users.find('tags', 0)), ['ada', 'bob']);
+  // It reads the mark, the record that stopped the build, and one page.
+  ok(sent.requests - before <= 3);
   await users.delete('bob');
   deepEqual(await keysOf(users.find('tags', 0)), ['ada']);
 });
@@ -87,7 +93,7 @@ test('an update may modify the old value in place', async () => {
   deepEqual(await entriesIn('mutated'), ['email/"b"/ada']);
 });
 
-test('a user who may only read is told who must build the index', async () => {
+test('a user who may only read finds records while the index is not built', async () => {
   const denyPuts: Interceptor = (next) => async (call) => {
     if (
       JSON.stringify(call.message ?? {}, (_, value) => (typeof value === 'bigint' ? 0 : value)).includes('requestPut')
@@ -98,7 +104,11 @@ test('a user who may only read is told who must build the index', async () => {
   await using reader = connect(member.clientUrl, { ...access, interceptors: [denyPuts] });
   const users = reader.collection('reader/', undefined, { indexes: { email } });
   await etcd.collection<User>('reader/').put('ada', { email: 'a' });
-  await rejects(users.find('email', 'a'), /index 'email' has not been built.*call buildIndexes\(\) as a user who/);
+  const keys = Array.from({ length: 150 }, (_, at) => `${100 + at}`);
+  await Promise.all(keys.map((key, at) => etcd.collection<User>('reader/').put(key, { email: `${at % 2}` })));
+  deepEqual([await keysOf(users.find('email', 'a')), await users.countBy('email', '1')], [['ada'], 75]);
+  deepEqual(await keysOf(users.find('email', '1', { after: '101', limit: 2 })), ['103', '105']);
+  await etcd.collection('reader/').delete({ from: '1', to: '3' });
   await etcd.collection('reader/', undefined, { indexes: { email } }).buildIndexes();
   equal((await users.find('email', 'a')).length, 1);
 });

@@ -2,6 +2,7 @@
 import type { DescMethod } from '@bufbuild/protobuf';
 import { Auth, Cluster, KV, Lease, Maintenance, Watch } from '../../gen/etcdserverpb/rpc_pb.js';
 import { History } from '../../gen/quoratepb/history_pb.js';
+import { Indexes } from '../../gen/quoratepb/indexes_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 
@@ -75,6 +76,7 @@ export const ownPaths: Readonly<Record<string, DescMethod>> = {
   },
   '/v3/history/writes': History.method.writes,
   '/v3/history/revision-at': History.method.revisionAt,
+  '/v3/indexes/covering': Indexes.method.covering,
 };
 
 /** The path of a gRPC method: `/etcdserverpb.KV/Put`. */

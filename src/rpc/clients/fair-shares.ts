@@ -21,6 +21,7 @@ export const lanes: Readonly<Record<string, Lane>> = {
   '/etcdserverpb.KV/Range': 'read',
   '/etcdserverpb.Lease/LeaseLeases': 'read',
   '/etcdserverpb.Lease/LeaseTimeToLive': 'read',
+  '/quorate.Indexes/Covering': 'read',
   '/etcdserverpb.KV/Put': 'write',
   '/etcdserverpb.KV/DeleteRange': 'write',
   '/etcdserverpb.KV/Txn': 'write',

@@ -21,4 +21,5 @@ export const retryableMethods: ReadonlySet<string> = new Set([
   '/v3electionpb.Election/Leader',
   '/quorate.History/Writes',
   '/quorate.History/RevisionAt',
+  '/quorate.Indexes/Covering',
 ]);

@@ -14,6 +14,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { Auth, Cluster, KV, Lease, Maintenance, RangeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Health } from '../../gen/grpc/health/v1/health_pb.js';
 import { History } from '../../gen/quoratepb/history_pb.js';
+import { Indexes } from '../../gen/quoratepb/indexes_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
 import { Lock } from '../../gen/v3lockpb/v3lock_pb.js';
 import { type ApiError, errors } from '../errors.js';
@@ -72,7 +73,7 @@ export class RequestFilter {
 
 /** The methods that take one request, by their paths. The two that take a stream decode it in place. */
 export const singleRequestMethods: ReadonlyMap<string, DescMethod> = new Map([
-  ...[KV, Lease, Cluster, Maintenance, Auth, Election, Lock, Health, History]
+  ...[KV, Lease, Cluster, Maintenance, Auth, Election, Lock, Health, History, Indexes]
     .flatMap(({ typeName, methods }) => methods.map((method) => [`/${typeName}/${method.name}`, method] as const))
     .filter(([, { methodKind }]) => methodKind !== 'bidi_streaming'),
   ['/quorate.Auth/AuthenticateLocally', Auth.method.authenticate],

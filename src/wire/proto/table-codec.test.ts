@@ -10,15 +10,20 @@ import { file_authpb_auth } from '../../gen/authpb/auth_pb.js';
 import { file_etcdserverpb_rpc } from '../../gen/etcdserverpb/rpc_pb.js';
 import { file_mvccpb_kv } from '../../gen/mvccpb/kv_pb.js';
 import { file_quoratepb_history } from '../../gen/quoratepb/history_pb.js';
+import { file_quoratepb_indexes } from '../../gen/quoratepb/indexes_pb.js';
 import { randomMessage } from '../../server/fixtures/random-message.js';
 import { decode, encode, Undecodable } from './table-codec.js';
 
 const isTable = (value: unknown): value is Table<unknown> =>
   typeof value === 'object' && value !== null && 'fields' in value;
 const tables = new Map(Object.entries<unknown>(api).filter(([, value]) => isTable(value)));
-const types = [file_mvccpb_kv, file_authpb_auth, file_etcdserverpb_rpc, file_quoratepb_history].flatMap(
-  (file) => file.messages,
-);
+const types = [
+  file_mvccpb_kv,
+  file_authpb_auth,
+  file_etcdserverpb_rpc,
+  file_quoratepb_history,
+  file_quoratepb_indexes,
+].flatMap((file) => file.messages);
 
 /** A number where the field is one that a number holds, as far as the table says so. */
 function plainValue(field: DescField, value: unknown, exact: unknown): unknown {

@@ -6,7 +6,7 @@ import { visibleText } from '../../../base/text/visible-text.js';
 import { type KeyValue, leaseService } from '../../../gen/api.js';
 import { joinByKey } from '../../join-by-key.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
-import { protectionOf } from '../bulk/protection.js';
+import { lazyIndexKeys, protectionOf } from '../bulk/protection.js';
 import { previewText } from '../data/plain-text.js';
 import { checkIndexes, invalidatingIndexes } from '../index-check.js';
 import { pairsUnder, warnOfQuotas } from '../quota-forecast.js';
@@ -57,15 +57,17 @@ export class PrefixRestore {
   readonly #writer: BatchWriter;
   readonly #counts = new Map<Action, number>();
   readonly #isAliveByLease = new Map<bigint, boolean>();
+  #indexKeysFor = lazyIndexKeys(() => []);
 
   constructor(session: Session) {
     this.#session = session;
-    this.#writer = new BatchWriter(invalidatingIndexes(session.bulkCaller()), (write, outcome) =>
+    this.#writer = new BatchWriter(invalidatingIndexes(session, session.bulkCaller()), (write, outcome) =>
       this.#count(outcome === 'written' ? actionOf(write) : outcome === 'leaseEnded' ? outcome : 'conflict'),
     );
   }
 
-  async run(prefix: Bytes, backupPairs: () => Iterator<StoredPair>): Promise<void> {
+  async run(prefix: Bytes, backupPairs: () => IterableIterator<StoredPair>): Promise<void> {
+    this.#indexKeysFor = lazyIndexKeys(() => [backupPairs(), pairsUnder(this.#session.bulkCaller(), prefix)]);
     await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, backupPairs) });
     await checkIndexes(this.#session, this.#plannedWrites(prefix, backupPairs));
     // A lease may have expired during the checks.
@@ -106,7 +108,8 @@ export class PrefixRestore {
     const session = this.#session;
     const modRevision = live?.modRevision ?? 0;
     if (old && live && equalBytes(old.value, live.value)) return 'same';
-    const [was, is] = [protectionOf(old), protectionOf(live)];
+    const indexKeys = await this.#indexKeysFor(old, live);
+    const [was, is] = [protectionOf(old, indexKeys), protectionOf(live, indexKeys)];
     if (is !== undefined) return is;
     if (was === 'lock' || was === 'index') return was;
     if (old === undefined)

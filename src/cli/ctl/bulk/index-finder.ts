@@ -1,95 +1,111 @@
 /**
- * Finds the indexed collections that keys belong to. It only reads.
+ * Finds the prefixes of keys that may be indexed collections. It only reads, and caches no index.
  *
- * A collection's prefix may end in any byte, so each prefix of a key is a candidate, and looking them all up would take
- * dozens of reads for a key. The search therefore descends only until a prefix has few enough keys to list them, because
- * that list shows the indexes of all longer prefixes.
+ * A member is asked through `quorate.Indexes`. At any other endpoint, the finder looks for keys in the place of each
+ * prefix's index, because a collection's prefix may end in any byte.
  *
  * Keys and prefixes are strings with one character per byte.
  */
-import type { Bytes } from '../../../base/bytes.js';
+import { type Bytes, compareBytes } from '../../../base/bytes.js';
 import { errorText } from '../../../base/error-text.js';
-import { indexInfix, indexPrefixOf, isIndexPair } from '../../../base/keys/index-keys.js';
-import { endOfKey, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
+import { indexInfix } from '../../../base/keys/index-keys.js';
+import { endOfKey } from '../../../base/keys/range-ends.js';
 import type { Init } from '../../../base/message-table.js';
+import {
+  bytesOfChars,
+  type IndexState,
+  placesOf,
+  rangeUnder,
+  readIndex,
+  tokenKeyOf,
+} from '../../../diagnosis/indexes.js';
 import { keyChars } from '../../../diagnosis/locks.js';
-import type { RangeRequest, RangeResponse } from '../../../gen/api.js';
+import type { CoveringRequest, CoveringResponse, RangeRequest, RangeResponse } from '../../../gen/api.js';
+import { grpcCode } from '../../../wire/grpc/service.js';
 import { exceedsLimits, type SendTxn } from './txn-steps.js';
 
-export interface IndexState {
-  /** The mod revision of the build token, or 0 if there is none. */
-  tokenRevision: number;
-  /** False if the token's key is missing, or holds a value of some other program. */
-  hasToken: boolean;
-  /** The keys of the marks, including those of indexes that have only entries so far. */
-  readonly marks: readonly Bytes[];
+/** The calls that the finder and the guard make. Both reject with the server's error. */
+export interface IndexCalls {
+  readonly txn: SendTxn;
+  readonly covering: (request: Init<CoveringRequest>) => Promise<CoveringResponse>;
 }
 
+/** `possible` means that the state of the index must be read, and `unreadable` that the user may not do that. */
+export type Finding = 'indexed' | 'possible' | 'unreadable';
+type Findings = Map<string, Finding>;
+
 const readsPerTxnMax = 128;
-const listedKeysMax = 128;
-const cachedPrefixesMax = 50_000;
-const infixPattern = new RegExp(`${indexInfix}([^#])`, 'g');
+const statePageKeysMax = 16;
+const askedBytesMax = 32 << 10;
+/** The keys that are listed between the ends of a batch, and under the start of one key. */
+const [spanKeysMax, tailKeysMax] = [1024, 16];
+/** etcd counts all keys of a range, whatever its limit, so a span with more is not worth listing. */
+const countedKeysMax = 20_000;
+const rememberedDenialsMax = 10_000;
 
-export const bytesOfChars = (chars: string): Bytes => Uint8Array.from(chars, (char) => char.charCodeAt(0));
-export const tokenKeyOf = (collection: string): Bytes => indexPrefixOf(bytesOfChars(collection));
 export const isDenial = (cause: unknown): boolean => errorText(cause).includes('permission denied');
-export const rangeUnder = (key: Bytes) => ({ key, rangeEnd: rangeEndOfPrefix(key) });
 
-/** The collections among whose index keys `key` lies. */
-export const collectionsIndexedAt = (key: string): string[] =>
-  key.includes(indexInfix)
-    ? [...key.matchAll(infixPattern)].map(({ index, 1: last }) => key.slice(0, index) + last)
-    : [];
+function sharedLength(a: string, b = ''): number {
+  let length = 0;
+  while (length < a.length && a[length] === b[length]) length++;
+  return length;
+}
 
-function sharedPrefixOf(keys: readonly string[]): string {
-  let [shared = ''] = keys;
-  for (const key of keys) {
-    let length = 0;
-    while (length < shared.length && shared[length] === key[length]) length++;
-    shared = shared.slice(0, length);
-  }
-  return shared;
+function prefixesOf(key: string, lengthMin = 1): string[] {
+  return Array.from({ length: key.length - lengthMin + 1 }, (_, at) => key.slice(0, lengthMin + at));
 }
 
 export class IndexFinder {
-  readonly #send: SendTxn;
+  /** False once the endpoint has shown that it lacks the service. */
+  asksMember = true;
+  readonly #calls: IndexCalls;
   readonly #prefixLengthMax: number;
-  /** For each prefix that was looked up: whether the user may read its index keys. */
-  readonly #probed = new Map<string, boolean>();
-  /** For each prefix that was listed: whether the list was complete. */
-  readonly #listed = new Map<string, boolean>();
-  /** The prefixes that have keys in the place of an index. Their state is read when it is first needed. */
-  readonly #found = new Map<string, IndexState | undefined>();
+  readonly #denied = new Set<string>();
+  #mayRead: boolean | undefined;
+  #listsSpans = true;
 
-  constructor(send: SendTxn, prefixLengthMax: number) {
-    this.#send = send;
+  constructor(calls: IndexCalls, prefixLengthMax: number) {
+    this.#calls = calls;
     this.#prefixLengthMax = prefixLengthMax;
   }
 
-  /** Returns the prefixes of these keys that have index keys, as far as the user may read those. */
-  async collectionsOf(keys: readonly string[]): Promise<string[]> {
-    if (this.#probed.size > cachedPrefixesMax) for (const cache of [this.#probed, this.#listed]) cache.clear();
-    await this.#explore(keys);
-    return [...this.#found.keys()].filter((prefix) => keys.some((key) => key.startsWith(prefix)));
+  /** A prefix that is missing from the result had no index at some time during the call. */
+  async find(keys: readonly Bytes[]): Promise<Findings> {
+    try {
+      if (this.asksMember) return await this.#ask(keys);
+    } catch (cause) {
+      if ((cause as { readonly code?: unknown }).code !== grpcCode.unimplemented) throw cause;
+      this.asksMember = false;
+    }
+    return this.#search([...new Set(keys.map((key) => keyChars(key.subarray(0, this.#prefixLengthMax))))].sort());
   }
 
-  /** Whether the search has seen the place of this prefix's index. */
-  isChecked(prefix: string): boolean {
-    if (this.#probed.get(prefix) === true) return true;
-    for (let length = 1; length < prefix.length; length++) if (this.#listed.get(prefix.slice(0, length))) return true;
-    return false;
-  }
-
-  /** Records that a collection's index keys have changed. */
-  markStale(collection: string): void {
-    this.#found.set(collection, undefined);
-  }
-
-  /** Undefined if the user may not read the collection's index keys. */
-  async stateOf(collection: string): Promise<IndexState | undefined> {
-    const state = this.#found.get(collection) ?? (await this.#readState(collection));
-    if (state !== undefined) this.#found.set(collection, state);
-    return state;
+  /** Reads the indexes of all collections side by side. A collection is missing if the user may not read them. */
+  async statesOf(collections: readonly string[]): Promise<Map<string, IndexState>> {
+    const states = new Map<string, IndexState>();
+    let open = collections.map((collection) => {
+      const reading = readIndex(collection);
+      return { collection, reading, step: reading.next() };
+    });
+    while (open.length > 0) {
+      const pages = await this.read(open.map(({ step }) => ({ ...step.value, limit: statePageKeysMax })));
+      open = open.filter((each, at) => {
+        const page = pages[at];
+        if (page === undefined) return false;
+        for (let pair = page.kvs[0]; ;) {
+          const asked = each.step;
+          each.step = each.reading.next(pair);
+          if (each.step.done) break;
+          const { key } = each.step.value;
+          // The page serves the next range too, unless that begins before the last one, or after a full page.
+          pair = page.kvs.find((stored) => compareBytes(stored.key, key) >= 0);
+          if (asked.done || compareBytes(key, asked.value.key) <= 0 || (pair === undefined && page.more)) return true;
+        }
+        states.set(each.collection, each.step.value);
+        return false;
+      });
+    }
+    return states;
   }
 
   /** Reads ranges, in as many transactions as it takes. A range that the user may not read gives undefined. */
@@ -97,84 +113,98 @@ export class IndexFinder {
     if (ranges.length === 0) return [];
     try {
       if (ranges.length <= readsPerTxnMax) {
-        const { responses } = await this.#send({ success: ranges.map((requestRange) => ({ requestRange })) });
+        const { responses } = await this.#calls.txn({ success: ranges.map((requestRange) => ({ requestRange })) });
         return responses.map(({ responseRange }) => responseRange);
       }
     } catch (cause) {
       if (ranges.length === 1 && isDenial(cause)) return [undefined];
       if (ranges.length === 1 || !(isDenial(cause) || exceedsLimits(cause))) throw cause;
     }
-    const half = ranges.length >> 1;
-    return [...(await this.read(ranges.slice(0, half))), ...(await this.read(ranges.slice(half)))];
+    const split = Math.min(readsPerTxnMax, ranges.length > readsPerTxnMax ? ranges.length : ranges.length >> 1);
+    return [...(await this.read(ranges.slice(0, split))), ...(await this.read(ranges.slice(split)))];
   }
 
-  async #explore(keys: readonly string[]): Promise<void> {
-    // The prefixes that all keys share are few, so they are looked up together, and only the longest is listed.
-    const shared = sharedPrefixOf(keys).slice(0, this.#prefixLengthMax);
-    const shorter = Array.from(shared.slice(1), (_, at) => shared.slice(0, at + 1));
-    if (shorter.some((prefix) => this.#listed.get(prefix))) return void (await this.#probe(shorter));
-    let mayRead: boolean | undefined;
-    for (let [open, length] = [keys, shorter.length + 1]; open.length > 0; length++) {
-      const prefixOf = (key: string) => key.slice(0, length);
-      const wasDenied = await this.#probe([...shorter.splice(0), ...new Set(open.map(prefixOf))]);
-      open = open.filter((key) => key.length > length && length < this.#prefixLengthMax);
-      // For a user who may only write, every longer prefix would cost requests that are denied.
-      if (wasDenied && open.length > 0) mayRead ??= await this.#mayReadAny(keys);
-      if (mayRead === false) return;
-      await this.#list([...new Set(open.map(prefixOf))].filter((prefix) => !this.#listed.has(prefix)));
-      open = open.filter((key) => this.#listed.get(prefixOf(key)) !== true);
-    }
-  }
-
-  async #mayReadAny(keys: readonly string[]): Promise<boolean> {
-    const ends = [keys[0], keys.at(-1)].map((key = '') => ({ key: bytesOfChars(key), countOnly: true }));
-    return (await this.read(ends)).some((response) => response !== undefined);
-  }
-
-  /** Returns true if a look-up was denied. */
-  async #probe(wanted: readonly string[]): Promise<boolean> {
-    const prefixes = wanted.filter((prefix) => !this.isChecked(prefix) && !this.#probed.has(prefix));
-    const responses = await this.read(prefixes.map((each) => ({ ...rangeUnder(tokenKeyOf(each)), countOnly: true })));
-    for (const [at, prefix] of prefixes.entries()) {
-      this.#probed.set(prefix, responses[at] !== undefined);
-      if ((responses[at]?.count ?? 0) > 0) this.#add(prefix);
-    }
-    return responses.includes(undefined);
-  }
-
-  async #list(prefixes: readonly string[]): Promise<void> {
-    const responses = await this.read(
-      prefixes.map((each) => ({ ...rangeUnder(bytesOfChars(each)), keysOnly: true, limit: listedKeysMax })),
-    );
-    for (const [at, prefix] of prefixes.entries()) {
-      const { kvs = [], more = true } = responses[at] ?? {};
-      this.#listed.set(prefix, !more);
-      for (const { key } of more ? [] : kvs) for (const each of collectionsIndexedAt(keyChars(key))) this.#add(each);
-    }
-  }
-
-  #add(collection: string): void {
-    if (collection.length <= this.#prefixLengthMax && !this.#found.has(collection)) this.markStale(collection);
-  }
-
-  /** The token is read first, so a mark that is set during the later reads has changed it. */
-  async #readState(collection: string): Promise<IndexState | undefined> {
-    const range = rangeUnder(tokenKeyOf(collection));
-    const base = keyChars(range.key);
-    const [names, token] = [new Set<string>(), { tokenRevision: 0, hasToken: false }];
-    for (let key: Bytes | undefined = range.key; key !== undefined;) {
-      const [page] = await this.read([{ ...range, key, limit: 8 }]);
-      if (page === undefined) return undefined;
-      for (const pair of page.kvs) {
-        const [name = '', ...entry] = keyChars(pair.key).slice(base.length).split('/');
-        const isOwn = isIndexPair(pair);
-        if (pair.key.length === base.length) Object.assign(token, { tokenRevision: pair.modRevision, hasToken: isOwn });
-        else if (isOwn && name !== '') names.add(name);
-        // Skip the other entries of an index. `0` is the character after the slash.
-        key = entry.length > 0 ? bytesOfChars(`${base}${name}0`) : endOfKey(pair.key);
+  async #ask(all: readonly Bytes[]): Promise<Findings> {
+    const found: Findings = new Map();
+    for (let done = 0; done < all.length;) {
+      const keys: Bytes[] = [];
+      let bytes = 0;
+      for (const key of all.slice(done)) {
+        if (bytes >= askedBytesMax) break;
+        keys.push(key);
+        bytes += key.length;
       }
-      if (!page.more) key = undefined;
+      const { checked, indexed, uncertain } = await this.#calls.covering({ keys });
+      if (checked < 1) throw new Error('the endpoint has checked no key for indexes');
+      for (const prefix of uncertain) found.set(keyChars(prefix), 'possible');
+      for (const prefix of indexed) found.set(keyChars(prefix), 'indexed');
+      done += checked;
     }
-    return { ...token, marks: [...names].map((name) => bytesOfChars(base + name)) };
+    return new Map([...found].filter(([prefix]) => prefix.length <= this.#prefixLengthMax));
+  }
+
+  /**
+   * Looking up every prefix would take dozens of reads for a key, so most are ruled out by listing keys. A sorted job
+   * takes one transaction for a batch: its keys lie close together, and so do the places of their longer prefixes.
+   */
+  async #search(keys: readonly string[]): Promise<Findings> {
+    const [first, last] = [keys[0], keys.at(-1)];
+    const found: Findings = new Map();
+    if (first === undefined || last === undefined) return found;
+    const open = new Set(keys.flatMap((key, at) => prefixesOf(key, 1 + sharedLength(key, keys[at - 1]))));
+    this.#mayRead ??= (await this.read([{ key: bytesOfChars(first), countOnly: true }]))[0] !== undefined;
+    if (this.#denied.size > rememberedDenialsMax) this.#denied.clear();
+    for (const prefix of open) {
+      // For a user who may only write, each prefix costs requests that are denied, so only folders are tried.
+      const isTried = this.#mayRead ? !prefix.endsWith('#') : /^.$|[/:]$/s.test(prefix);
+      if (this.#denied.has(prefix)) found.set(prefix, 'unreadable');
+      if (!isTried || found.has(prefix)) open.delete(prefix);
+    }
+
+    /** Settles the `probed` prefixes, and notes the places of open ones among the listed keys. Returns the lists. */
+    const look = async (lists: readonly Init<RangeRequest>[], probed: readonly string[]) => {
+      const pages = await this.read([
+        ...probed.map((prefix) => ({ ...rangeUnder(tokenKeyOf(prefix)), countOnly: true })),
+        ...lists.map((range) => ({ ...range, keysOnly: true })),
+      ]);
+      for (const [at, prefix] of probed.entries()) {
+        open.delete(prefix);
+        if (pages[at] === undefined) this.#denied.add(prefix);
+        if (pages[at]?.count !== 0) found.set(prefix, pages[at] === undefined ? 'unreadable' : 'possible');
+      }
+      for (const { key } of pages.slice(probed.length).flatMap((page) => page?.kvs ?? []))
+        for (const { collection } of placesOf(keyChars(key)))
+          if (open.has(collection)) found.set(collection, 'possible');
+      return pages.slice(probed.length);
+    };
+
+    if (this.#mayRead && this.#listsSpans && open.size > readsPerTxnMax) {
+      const isOutside = (prefix: string) => {
+        const place = prefix.slice(0, -1) + indexInfix + prefix.slice(-1);
+        return place < first || place > last || last.startsWith(place);
+      };
+      const span = { key: bytesOfChars(first), rangeEnd: endOfKey(bytesOfChars(last)), limit: spanKeysMax };
+      const [list] = await look([span], [...open].filter(isOutside));
+      if (list?.more === false) open.clear();
+      this.#listsSpans = list !== undefined && list.count <= countedKeysMax;
+    }
+    if (this.#mayRead && open.size > readsPerTxnMax) {
+      // Soon after a key differs from the others of its batch, few stored keys begin as it does.
+      const tails = keys
+        .map((key, at) => ({
+          key,
+          length: 3 + Math.max(sharedLength(key, keys[at - 1]), sharedLength(key, keys[at + 1])),
+        }))
+        .filter(({ key, length }) => key.length > length + 1);
+      const ranges = tails.map(({ key, length }) => rangeUnder(bytesOfChars(key.slice(0, length))));
+      const lists = await look(
+        ranges.map((range) => ({ ...range, limit: tailKeysMax })),
+        [],
+      );
+      for (const [at, { key, length }] of tails.entries())
+        if (lists[at]?.more === false) for (const prefix of prefixesOf(key, length + 1)) open.delete(prefix);
+    }
+    await look([], [...open]);
+    return found;
   }
 }

@@ -1,12 +1,13 @@
 // Proves: no transaction of a tool leaves an index marked as built that lacks a record, whenever a build begins or ends,
 // and the search finds exactly the collections that hold a key.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../../../base/bytes.js';
-import { kvService } from '../../../gen/api.js';
+import { tokenValue } from '../../../base/keys/index-keys.js';
+import { tokenKeyOf } from '../../../diagnosis/indexes.js';
+import { indexesService, kvService } from '../../../gen/api.js';
 import { BatchWriter } from '../batch-writer.js';
 import { forSeedsInTurn, ModelCluster } from './fixtures/model-cluster.js';
-import { tokenKeyOf } from './index-finder.js';
 import { IndexGuard } from './index-guard.js';
 
 const tokenOf = (collection: string) => text(tokenKeyOf(collection));
@@ -14,7 +15,10 @@ const put = (key: string, value = '{}') => ({ key: utf8(key), put: { value: utf8
 
 function guardOf(model: ModelCluster, around?: Parameters<ModelCluster['callerFor']>[1]) {
   const caller = model.callerFor('tool', around);
-  const guard = new IndexGuard((txn) => caller.call(kvService.txn, txn));
+  const guard = new IndexGuard(
+    { txn: (txn) => caller.call(kvService.txn, txn), covering: (keys) => caller.call(indexesService.covering, keys) },
+    { errorOf: ({ reason, key }) => new Error(`${reason} ${text(key)}`) },
+  );
   return { guard, writer: new BatchWriter(guard.around(caller), () => {}) };
 }
 
@@ -26,14 +30,15 @@ const entriesOf = (model: ModelCluster, collection: string, name: string) =>
 /** The client's build, one request at a time. */
 function* build(model: ModelCluster, collection: string, name: string): Generator<void> {
   const token = tokenOf(collection);
-  if (!model.pairs.has(token)) model.write('client', token, '');
+  if (!model.pairs.has(token)) model.write('client', token, tokenValue);
   const created = model.pairs.get(token)?.createRevision;
   const entries = entriesOf(model, collection, name);
   yield;
   for (const entry of entries) if (!model.pairs.has(entry)) model.write('client', entry, '');
   yield;
   if (model.pairs.get(token)?.createRevision !== created) return;
-  for (const key of [token + name, token]) model.write('client', key, '');
+  model.write('client', token + name, '');
+  model.write('client', token, tokenValue);
 }
 
 test('a marked index has all records after each transaction', async () => {
@@ -41,6 +46,7 @@ test('a marked index has all records after each transaction', async () => {
   await forSeedsInTurn(60, async (random) => {
     const model = new ModelCluster();
     model.opsMax = random.pick([128, 24]);
+    model.isMember = random.oneIn(2);
     const [collections, names] = [
       ['a/', 'b:', 'c/d/'],
       ['x', 'x-2', 'y'],
@@ -70,18 +76,24 @@ test('a marked index has all records after each transaction', async () => {
   ok(marked > 0);
 });
 
-test('collections are found whatever their prefixes end in, and no others', async () => {
-  await forSeedsInTurn(40, async (random) => {
+test('without the service, collections are found whatever their prefixes end in, and no others', async () => {
+  await forSeedsInTurn(24, async (random) => {
     const model = new ModelCluster();
+    model.isMember = false;
     const word = (lengthMax: number) =>
       Array.from({ length: 1 + random.below(lengthMax) }, () => random.pick([...'aaab/!'])).join('');
     for (let count = random.pick([0, 50, 400]); count > 0; count--) model.write('client', word(12), '1');
-    const collections = new Set(Array.from({ length: 6 }, () => word(7)));
-    for (const collection of collections) model.write('client', `${tokenOf(collection)}name`, '');
-    const keys = Array.from({ length: random.pick([1, 5, 200]) }, () => word(12));
-    const { indexed, unchecked } = await guardOf(model).guard.check(keys.map((key) => put(key)));
+    const collections = new Set(Array.from({ length: 6 }, () => word(10)));
+    for (const collection of collections) model.write('client', tokenOf(collection), tokenValue);
+    const keys = Array.from({ length: random.pick([1, 5, 200]) }, () => word(random.pick([12, 30])));
+    for (const key of keys.slice(0, 2).filter(({ length }) => length > 2)) {
+      collections.add(key.slice(0, -1));
+      model.write('client', tokenOf(key.slice(0, -1)), tokenValue);
+    }
+    if (random.oneIn(3)) for (let count = 0; count < 1100; count++) model.write('client', `aa${count}`, '1');
+    const indexed = await guardOf(model).guard.check(keys.map((key) => put(key)));
     const expected = [...collections].filter((prefix) => keys.some((key) => key.startsWith(prefix)));
-    deepEqual([indexed.map(text).sort(), unchecked], [expected.sort(), []]);
+    deepEqual(indexed.map(text).sort(), expected.sort());
   });
 });
 
@@ -98,7 +110,49 @@ test("another program's keys in the place of an index are kept", async () => {
   const model = new ModelCluster();
   for (const key of ['page#index/', 'page#index/top']) model.write('client', key, 'text');
   const { guard, writer } = guardOf(model);
-  deepEqual((await guard.check([put('page/1')])).indexed, []);
+  deepEqual(await guard.check([put('page/1')]), []);
   await writer.send([put('page/1')]);
   deepEqual([...model.pairs.keys()], ['page#index/', 'page#index/top', 'page/1']);
+});
+
+test('a mark without a token counts only together with an entry', async () => {
+  for (const isMember of [true, false]) {
+    const model = Object.assign(new ModelCluster(), { isMember });
+    for (const key of ['old#index/x', 'old#index/x/no-entry', 'page#index/']) model.write('client', key, '');
+    await guardOf(model).writer.send([put('page/1')]);
+    await rejects(guardOf(model).writer.send([put('old/1')]), /mark old#index\/x$/);
+    model.write('client', 'old#index/x/"a/b"/0', '');
+    await guardOf(model).writer.send([put('old/1')]);
+    deepEqual([...model.pairs.keys()].sort(), [
+      'old#index/x/"a/b"/0',
+      'old#index/x/no-entry',
+      'old/1',
+      'page#index/',
+      'page/1',
+    ]);
+  }
+});
+
+test('a build in a folder whose token is not compared is invalidated right after the transaction', async () => {
+  const [model, folder] = [new ModelCluster(), 'a/'.repeat(20)];
+  const { writer } = guardOf(model, (request) => {
+    if (model.requests === 1) Array.from(build(model, folder, 'x'));
+    return request();
+  });
+  await writer.send([put(`${folder}1`)]);
+  deepEqual([...model.pairs.keys()], [`${folder}1`]);
+});
+
+test('existing keys with long names take one look-up for a batch', async () => {
+  for (const isMember of [true, false]) {
+    const model = Object.assign(new ModelCluster(), { isMember });
+    const keys = [1, 2, 3].flatMap((tenant) =>
+      Array.from({ length: 200 }, (_, at) => `/tenants/t${tenant}/0c9f2a6e7d414b8a9c553f1e8d2b7a60/config/${at}`),
+    );
+    for (const key of keys) model.write('client', key, '{}');
+    const { writer } = guardOf(model);
+    for (const key of keys.sort()) await writer.add(put(key));
+    await writer.flush();
+    ok(model.requests <= 2 * Math.ceil(keys.length / 127) + 2, `${model.requests} requests`);
+  }
 });

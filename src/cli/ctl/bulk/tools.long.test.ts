@@ -1,14 +1,18 @@
 // Proves: no command that changes many keys gives a lock a second holder, takes a leased key in silence, or leaves an
 // index that is trusted but wrong.
-import { deepEqual, doesNotMatch, equal, match, ok, rejects } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { text, utf8 } from '../../../base/bytes.js';
+import { indexPrefixOf, tokenValue } from '../../../base/keys/index-keys.js';
 import type { Init } from '../../../base/message-table.js';
+import { Random } from '../../../base/random.js';
+import { Channel } from '../../../client/channel/channel.js';
 import { connect, type Etcd, type Interceptor, UniqueIndexError } from '../../../client/index.js';
-import type { TxnRequest } from '../../../gen/api.js';
+import { indexesService, type TxnRequest } from '../../../gen/api.js';
 import { startMember } from '../../../host/embed.js';
 import { semaphore } from '../../../recipes/index.js';
 import { outcomeOf } from '../../fixtures/outcome.js';
@@ -135,28 +139,110 @@ test('the key of a lock is not moved, overwritten or copied', async () => {
   const before = (await etcd.list({ prefix: 'app/' })).pairs;
   const lockKeys = before.slice(1).map(({ key }) => key);
   const refused = lockKeys.flatMap((key) => [
-    ['mv', key, 'moved'],
-    ['cp', '--overwrite', 'app/config', key],
+    ['mv', '--force-leased', key, 'moved'],
+    ['cp', '--force-leased', '--overwrite', 'app/config', key],
   ]);
   for (const line of [['mv', '--prefix', 'app/', 'shop/'], ...refused]) {
     const { code, err } = await ctl(...line);
     deepEqual([code, /locks or elections/.test(err)], [1, true], `${line}`);
   }
   const overwriting = fileOf(Object.fromEntries(lockKeys.map((key) => [key, 'x'])));
-  match((await ctl('import', overwriting)).out, /put 0 keys; left out: 2 of locks/);
+  match((await ctl('import', '--force-leased', overwriting)).out, /put 0 keys; left out: 2 of locks/);
   deepEqual((await etcd.list({ prefix: 'app/' })).pairs, before);
   match((await ctl('cp', '--prefix', 'app/', 'copy/')).err, /leaves out 2 keys/);
   await ctl('import', '--with-leased', fileOf((await ctl('export', 'app/')).out.replaceAll('app/', 'copy/')));
   equal(await etcd.count({ prefix: 'copy/' }), 1);
 });
 
-test('cp and mv say what they do to leased keys', async () => {
+test('a key with a lease is moved or overwritten only with --force-leased', async () => {
+  const leader = '/service/pg/leader';
   await etcd.put('c/src', '1');
-  await etcd.put('c/dst', '2', { ttlSeconds: 600 });
-  match((await ctl('mv', 'c/dst', 'c/moved')).err, /moves 1 key with a lease/);
-  for (const flags of [[], ['--overwrite']])
-    match((await ctl('cp', 'c/src', 'c/moved', ...flags)).err, /c\/moved.*loses its lease/);
-  equal((await ctl('mv', 'c/src', 'c/plain')).err, '');
+  const { revision } = await etcd.put(leader, 'nobody');
+  const lines = [
+    ['mv', '--prefix', '/service/', '/svc/'],
+    ['mv', '--overwrite', leader, 'c/moved'],
+    ['cp', '--overwrite', 'c/src', leader],
+    ['import', fileOf({ [leader]: 'node2' })],
+  ];
+  for (const line of lines) {
+    await etcd.put(leader, 'node1', { ttlSeconds: 600 });
+    const before = await etcd.get(leader);
+    const { code, err } = await ctl(...line);
+    ok(code === 1 && /with a lease:\n {2}\/service\/pg\/leader\n.*--force-leased/.test(err), `${line}: ${err}`);
+    await restore('/service/', revision, '--overwrite', '--delete');
+    equal((await etcd.get(leader))?.modRevision, before?.modRevision);
+    equal((await ctl(...line, '--force-leased')).code, 0);
+    notEqual((await etcd.get(leader))?.lease, before?.lease);
+  }
+  equal((await ctl('cp', 'c/moved', 'c/copy')).err, '');
+});
+
+const keysUnder = async (prefix: string) =>
+  (await etcd.list({ prefix })).pairs.map(({ key }) => key.slice(prefix.length));
+
+test('ordinary keys with the names of index keys are moved, imported, undone and restored', async () => {
+  const names = ['#indexing', 'a#index.', 'a#index.html', 'api#index/', 'api#indexes', 'b#index/page/2/x', 'intro'];
+  let revision = 0;
+  for (const name of names) ({ revision } = await etcd.put(`/seen/${name}`, ''));
+  const dump = fileOf((await ctl('export', '/seen/')).out);
+  equal((await ctl('mv', '--prefix', '/seen/', '/done/')).err, '');
+  deepEqual(await keysUnder('/done/'), names);
+  const ways = [
+    () => ctl('import', dump),
+    () => ctl('undo', '/seen/', `--rev=${revision}`, '--yes'),
+    () => restore('/seen/', revision),
+  ];
+  for (const bringBack of ways) {
+    await etcd.delete({ prefix: '/seen/' });
+    equal((await bringBack()).code, 0);
+    deepEqual(await keysUnder('/seen/'), names);
+  }
+});
+
+test('a key that may be a mark is named, and is neither deleted nor put beside records', async () => {
+  await etcd.put('/pages/a#index.html', '');
+  await etcd.put('/records/ada', ada);
+  const files = {
+    '/pages/a#index.html': fileOf({ '/pages/a.json': '1' }),
+    '/records#index/email': fileOf({ '/records#index/email': '' }),
+    '/both#index/email': fileOf({ '/both#index/email': '', '/both/ada': ada }),
+  };
+  for (const [key, file] of Object.entries(files)) {
+    const { code, err } = await ctl('import', file);
+    ok(code === 1 && err.includes(`the empty key ${key} `) && err.includes('Nothing was changed'), err);
+    equal((await ctl('import', file, '--assume-no-index')).code, 0);
+    ok(await etcd.get(key));
+  }
+});
+
+test('an index of 0.9.0 is known by a mark and an entry, even pages apart', async () => {
+  const keys = ['email', 'email/"bob@example.com"/bob', ...Array.from({ length: 150 }, (_, at) => `email-2/${at}/bob`)];
+  await Promise.all(keys.map((key) => etcd.put(`older/from/users#index/${key}`, '')));
+  await etcd.put('older/from/users/bob', '{"email":"bob@example.com"}');
+  const dump = (await ctl('export', 'older/from/')).out.replaceAll('older/from/', 'older/import/');
+  match((await ctl('import', fileOf(dump))).out, /^put 1 key; left out: 152 of indexes/);
+  match((await ctl('cp', '--prefix', 'older/from/', 'older/copy/')).out, /^copied 1 key /);
+  equal((await ctl('import', fileOf({ 'older/from/users/ada': ada }))).code, 0);
+  await requireIndexed('older/from/users/');
+});
+
+test('a member names exactly the indexed prefixes of the keys that it has checked', async () => {
+  const channel = new Channel({ endpoints: [member.clientUrl] });
+  after(() => channel.close());
+  const random = new Random(1);
+  const word = (length: number) => `w${Array.from({ length }, () => random.pick([...'aab/!'])).join('')}`;
+  const keys = Array.from({ length: 200 }, () => word(random.pick([6, 60])));
+  const collections = new Set(keys.slice(0, 60).map((key) => key.slice(0, 2 + random.below(key.length - 1))));
+  await Promise.all(keys.slice(30, 90).map((key) => etcd.put(key, '1')));
+  await Promise.all([...collections].map((prefix) => etcd.put(indexPrefixOf(utf8(prefix)), tokenValue)));
+  let calls = 0;
+  for (let rest = keys; rest.length > 0; calls++) {
+    const { checked, indexed, uncertain } = await channel.call(indexesService.covering, { keys: rest.map(utf8) });
+    const expected = [...collections].filter((prefix) => rest.slice(0, checked).some((key) => key.startsWith(prefix)));
+    deepEqual([indexed.map(text).sort(), uncertain], [expected.sort(), []]);
+    rest = rest.slice(checked);
+  }
+  ok(calls > 1);
 });
 
 test('an export of empty values can be imported, and an edited dump is read as meant or rejected', async () => {
@@ -181,7 +267,7 @@ test('a user who may not invalidate an index is refused before the first write',
   for (const line of ['user add root:r', 'user add ops:r', 'role add ops', 'user grant-role ops ops', 'auth enable'])
     await as('root', ...line.split(' '));
   const grant = (type: string, key: string) => as('root', 'role', 'grant-permission', 'ops', type, key, '--prefix');
-  for (const prefix of ['accounts/', 'app/']) equal((await grant('readwrite', prefix)).err, '');
+  for (const prefix of ['accounts/', 'tags/', 'app/']) equal((await grant('readwrite', prefix)).err, '');
   await grant('write', 'drop/');
   match((await grant('read', '/cfg/*')).err, /\* is no wildcard.* \/cfg\/ with --prefix/);
   await accountsIn('accounts/', root).put('bob', { email: 'bob@example.com' });
@@ -190,20 +276,34 @@ test('a user who may not invalidate an index is refused before the first write',
     ...Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`app/${at}`, 'text'])),
     'accounts/ada': ada,
   });
-  match((await as('ops', 'import', file)).err, /cannot tell whether accounts\/ .* accounts#index\//);
+  await root.collection('tags/', undefined, { indexes: { tag: { by: (tags: string[]) => tags } } }).buildIndexes();
+  for (const each of [file, fileOf({ 'accounts/eu/ada': ada }), fileOf({ 'tags/b': '["x"]' })]) {
+    const { code, err } = await as('ops', 'import', each, '--assume-no-index');
+    ok(code === 1 && /need read and write permission for (accounts|tags)#index\//.test(err), err);
+  }
   await grant('read', 'accounts#index/');
-  match((await as('ops', 'import', file, '--assume-no-index')).err, /need write permission for accounts#index\//);
+  match(
+    (await as('ops', 'import', file, '--assume-no-index')).err,
+    /need read and write permission for accounts#index\//,
+  );
   equal(await root.count({ prefix: 'app/' }), 0);
   await grant('readwrite', 'accounts#index/');
   equal((await as('ops', 'import', file)).code, 0);
   equal((await accountsIn('accounts/', root).find('email', 'ada@example.com')).length, 1);
 
-  for (const harmless of [{ 'app/db': ada }, { 'app/deeper/db': ada }, { 'drop/port': '80' }]) {
-    const { code, err } = await as('ops', 'import', fileOf(harmless));
+  const { revision } = await root.put('app/json/config', '{"port":80}');
+  const harmless = [
+    ['import', fileOf({ 'app/json/config': '{"port":0}', 'app/json/limits': ada })],
+    ['cp', 'app/json/config', 'app/json/config.bak'],
+    ['undo', 'app/json/', `--rev=${revision}`, '--yes'],
+    ['import', fileOf({ 'drop/port': '80', 'drop/db': ada }), '--force-leased'],
+  ];
+  for (const line of harmless) {
+    const { code, err } = await as('ops', ...line);
     equal(code, 0, err);
     doesNotMatch(err, /index/);
   }
-  equal((await as('ops', 'import', fileOf({ 'drop/db': ada }), '--assume-no-index')).code, 0);
+  match((await as('ops', 'import', fileOf({ 'drop/port': '81' }))).err, /cannot tell whether a key has a lease/);
 });
 
 test('a login with an empty part is rejected instead of being dropped', async () => {

@@ -14,6 +14,7 @@ import { cancelSignal } from '../concurrency/interruption.js';
 import { badArguments, exitCode, Failure, withNote } from '../failure.js';
 import { groups } from '../groups.js';
 import { assumeNoIndexFlag, checkIndexes, invalidatingIndexes } from '../index-check.js';
+import { forceLeasedFlag, keyLines, leasedAdvice } from '../leased-keys.js';
 import { type PlannedWrite, pairsUnder, sizeOf, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import {
@@ -38,7 +39,7 @@ const commandOf = (kind: Relocation['kind']): Command => ({
   short: `${wording[kind].short} a key, or all keys with a prefix`,
   long: `${wording[kind].short} a key, or all keys with a prefix. Keys keep their leases. Stop the clients that write to them first.
 
-It never moves, overwrites or copies the keys of a lock.
+It never moves, overwrites or copies the keys of a lock. It moves or overwrites other keys with a lease only with --${forceLeasedFlag.name}.
 
 It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
   group: groups.keyValue,
@@ -49,6 +50,7 @@ It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
     bool('overwrite', 'replace keys that exist at the destination'),
     bool('overwrite-older', 'where a key exists in both places, keep the value that was written last'),
     bool('atomic', 'fail instead of using more than one transaction'),
+    forceLeasedFlag,
     assumeNoIndexFlag,
   ],
   run: inSession((session) => relocate(session, jobOf(session, kind))),
@@ -68,7 +70,14 @@ function jobOf(session: Session, kind: Relocation['kind']): Relocation {
   const [from, to, ...rest] = session.args.map(argumentBytes);
   if (from === undefined || to === undefined || rest.length > 0)
     throw badArguments(`${wording[kind].name} takes a source and a destination`);
-  const job = { kind, from, to, isPrefix: session.isOn('prefix'), keepsNewer: session.isOn('overwrite-older') };
+  const job = {
+    kind,
+    from,
+    to,
+    isPrefix: session.isOn('prefix'),
+    keepsNewer: session.isOn('overwrite-older'),
+    forcesLeased: session.isOn(forceLeasedFlag.name),
+  };
   if (job.keepsNewer && session.isOn('overwrite')) throw badArguments('choose --overwrite or --overwrite-older');
   const error = validateRelocation(job);
   if (error !== undefined) throw badArguments(errorTexts[error]);
@@ -102,11 +111,18 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     throw failure(
       `this would overwrite ${countText(plan.replaced.length, 'key')}:\n${keyLines(plan.replaced.map(replacedText))}Nothing was changed. To replace them, add --overwrite.${plan.replaced.some(({ isNewer }) => isNewer) ? ' To keep the newer values, add --overwrite-older instead.' : ''}`,
     );
-  await checkIndexes(session, putsOf(session, job));
-  session.output.err(warningsOf(job, plan).join(''));
+  if (plan.leased.length > 0 && job.forcesLeased !== true)
+    throw failure(
+      `this would ${job.kind === 'move' ? 'move or ' : ''}overwrite ${countText(plan.leased.length, 'key')} with a lease:\n${keyLines(plan.leased.map((key) => visibleText(key)))}Nothing was changed. ${leasedAdvice}`,
+    );
+  await checkIndexes(session, putsOf(session, job, plan));
+  if (plan.omitted > 0)
+    session.output.err(
+      `Note: this leaves out ${countText(plan.omitted, 'key')} of locks or indexes, which clients create themselves.\n`,
+    );
   const run = new RelocationRun(job, plan, { isDry });
   const signal = cancelSignal();
-  const cluster = invalidatingIndexes(session.bulkCaller(signal));
+  const cluster = invalidatingIndexes(session, session.bulkCaller(signal));
   const outcome = await runSteps(run.steps(session.isOn('atomic')), async (txn) => {
     signal.throwIfAborted();
     return cluster.call(kvService.txn, txn);
@@ -124,30 +140,18 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
   if (outcome.kind === 'inSteps' && outcome.left > 0) throw failure(leftoverText(outcome, job, isDry));
 }
 
-function warningsOf({ kind, from }: Relocation, { replaced, leased, omitted }: Plan): string[] {
-  const replacedLeased = replaced.filter(({ lease }) => lease !== 'none');
-  return [
-    kind === 'move' &&
-      leased > 0 &&
-      `Warning: this moves ${countText(leased, 'key')} with a lease, whose owner may still use the name under ${visibleText(from)}.\n`,
-    replacedLeased.length > 0 &&
-      `Warning: this overwrites ${countText(replacedLeased.length, 'key')} with a lease:\n${keyLines(replacedLeased.map(replacedText))}`,
-    omitted > 0 &&
-      `Note: this leaves out ${countText(omitted, 'key')} of locks or indexes, which clients create themselves.\n`,
-  ].filter((text) => text !== false);
-}
-
 /** The source pairs that are written to the destination. */
-async function* sourcesOf(session: Session, job: Relocation): AsyncGenerator<KeyValue> {
+async function* sourcesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<KeyValue> {
   const cluster = session.bulkCaller();
   const sources = job.isPrefix
     ? pairsUnder(cluster, job.from)
     : (await cluster.call(kvService.range, { key: job.from })).kvs;
-  for await (const source of sources) if (!isOmitted(job, source)) yield source;
+  for await (const source of sources) if (!isOmitted(job, source, plan.indexKeys)) yield source;
 }
 
-async function* putsOf(session: Session, job: Relocation): AsyncGenerator<KeyChange> {
-  for await (const { key, value } of sourcesOf(session, job)) yield { key: destinationOf(job, key), put: { value } };
+async function* putsOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<KeyChange> {
+  for await (const { key, value } of sourcesOf(session, job, plan))
+    yield { key: destinationOf(job, key), put: { value } };
 }
 
 async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGenerator<PlannedWrite> {
@@ -155,7 +159,7 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
   const freesQuota = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
   const requiresSource = job.kind === 'move' || !plan.fitsOneTxn;
   let txnBytes = 0;
-  for await (const { key, value } of sourcesOf(session, job)) {
+  for await (const { key, value } of sourcesOf(session, job, plan)) {
     if (freesQuota) yield { key, put: undefined };
     const write = { key: destinationOf(job, key), put: { value } };
     txnBytes = (plan.fitsOneTxn ? txnBytes : 0) + sizeOf(write.key, write.put);
@@ -167,6 +171,7 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
 const rejectionTexts = {
   changed: 'another client has just written to the destination',
   lock: 'another client has just taken a lock among these keys',
+  leased: 'another client has just put a key with a lease among these keys',
   busy: 'other clients keep changing these keys',
   tooLarge: 'this does not fit one transaction',
 } as const;
@@ -180,13 +185,6 @@ const leaseTexts = {
 const replacedText = ({ key, isNewer, lease }: ReplacedKey): string =>
   `${visibleText(key)}${isNewer ? ' (newer than its source)' : ''}${leaseTexts[lease]}`;
 
-const linesMax = 20;
-
-const keyLines = (lines: readonly string[]): string =>
-  [...lines.slice(0, linesMax), ...(lines.length > linesMax ? [`and ${lines.length - linesMax} more`] : [])]
-    .map((line) => `  ${line}\n`)
-    .join('');
-
 function leftoverText(
   { left, skipped }: Extract<Outcome, { kind: 'inSteps' }>,
   { kind, from }: Relocation,
@@ -195,6 +193,7 @@ function leftoverText(
   const reasons = {
     changed: 'another client has written to its destination',
     lock: 'it or its destination belongs to a lock',
+    leased: 'it or its destination has a lease',
     tooLarge: 'too large for a transaction',
   };
   const lines = keyLines(skipped.map(({ key, reason }) => `${visibleText(key)}: ${reasons[reason]}`));

@@ -84,7 +84,13 @@ function finish<T>(steps: Steps<T>, send: (txn: Txn) => TxnResponse | TxnError):
   return step.value;
 }
 
-const jobOf = (kind: Relocation['kind']): Relocation => ({ kind, from: utf8('a/'), to: utf8('b/'), isPrefix: true });
+const jobOf = (kind: Relocation['kind']): Relocation => ({
+  kind,
+  from: utf8('a/'),
+  to: utf8('b/'),
+  isPrefix: true,
+  forcesLeased: true,
+});
 
 function runAlone(model: Model, job: Relocation, mustBeAtomic = false) {
   const send = (txn: Txn) => model.send(txn);
@@ -197,6 +203,25 @@ test('a lock that is taken after the plan stays where it is, at whichever step',
       });
       deepEqual([model.under('a/')['jobs/7'], model.under('b/')['jobs/7']], [' 7', undefined]);
     }
+});
+
+test('without `forcesLeased`, a key that gets a lease after the plan is neither moved nor replaced', () => {
+  for (const keys of [3, 200])
+    for (const side of ['a/', 'b/'])
+      for (let step = 0; step < 3; step++) {
+        const [model, job] = [new Model(), { ...jobOf('move'), keepsNewer: true, forcesLeased: false }];
+        for (let i = 0; i < keys; i++) model.put(`a/${i}`, 'plain');
+        const plan = finish(planOf(job), (txn) => model.send(txn));
+        let sent = 0;
+        finish(new RelocationRun(job, plan).steps(false), (txn) => {
+          if (sent++ === step) {
+            model.put(`${side}leader`, 'node1', 7n);
+            if (side === 'b/') model.put('a/leader', 'later');
+          }
+          return model.send(txn);
+        });
+        equal(model.under(side).leader, 'node1 7');
+      }
 });
 
 test('a reviewed run takes no keys that a restore has brought back', () => {

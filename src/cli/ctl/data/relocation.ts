@@ -7,13 +7,16 @@
  *   `keepsNewer` by one that finds a later value there.
  * - A destination key is replaced only if the user has seen that version in the plan, if this run wrote it, or if it
  *   already has the same value and lease. With `keepsNewer`, it is replaced if it is older than its source.
- * - A key of a lock is never moved, replaced or copied. A key of an index is not written, and a move deletes its source.
+ * - A key of a lock is never moved, replaced or copied. Another key with a lease is moved or replaced only with
+ *   `forcesLeased`. A key that is known to belong to an index is not written, and a move deletes its source.
  * - With `onlyPlanned`, a source key that was created after the plan stays where it is.
  * - A value is put at the destination only while it is the source's current one, so the later revision is the later value.
  */
 import { type Bytes, compareBytes, concatBytes, equalBytes, noBytes } from '../../../base/bytes.js';
+import { mentionsIndex } from '../../../base/keys/index-keys.js';
 import { endOfKey, rangeEndOfPrefix } from '../../../base/keys/range-ends.js';
 import type { Init } from '../../../base/message-table.js';
+import { IndexKeys } from '../../../diagnosis/indexes.js';
 import { keyChars } from '../../../diagnosis/locks.js';
 import {
   type Compare,
@@ -36,6 +39,8 @@ export interface Relocation {
   readonly keepsNewer?: boolean;
   /** The user has reviewed the plan, and has agreed to its keys only. */
   readonly onlyPlanned?: boolean;
+  /** The user has asked to move or replace keys that have a lease. */
+  readonly forcesLeased?: boolean;
 }
 
 export interface Plan {
@@ -48,10 +53,12 @@ export interface Plan {
   readonly fitsOneTxn: boolean;
   /** The locks and elections whose keys would be moved or replaced. The caller must not run such a plan. */
   readonly locks: readonly Bytes[];
-  /** The number of keys that take a lease with them. */
-  readonly leased: number;
+  /** The other keys with a lease that would be moved or replaced. The caller must not run it without `forcesLeased`. */
+  readonly leased: readonly Bytes[];
   /** The number of keys that are not written, because they belong to a lock or an index. */
   readonly omitted: number;
+  /** The evidence of indexes among the sources. It is kept, because a move deletes it with its first keys. */
+  readonly indexKeys: IndexKeys;
 }
 
 export interface ReplacedKey extends Pick<KeyValue, 'key' | 'modRevision'> {
@@ -63,13 +70,13 @@ export interface ReplacedKey extends Pick<KeyValue, 'key' | 'modRevision'> {
 export type Outcome =
   | { readonly kind: 'atomic'; readonly revision: number }
   /** Nothing was changed. With `changed`, another client has overtaken the plan: see `#mayWrite`. */
-  | { readonly kind: 'rejected'; readonly reason: 'changed' | 'lock' | 'busy' | 'tooLarge' }
+  | { readonly kind: 'rejected'; readonly reason: 'changed' | 'lock' | 'leased' | 'busy' | 'tooLarge' }
   /** `left` counts the source keys that were not copied, or that still exist after a move. */
   | { readonly kind: 'inSteps'; readonly left: number; readonly skipped: readonly SkippedKey[] };
 
 export interface SkippedKey {
   readonly key: Bytes;
-  readonly reason: 'changed' | 'lock' | 'tooLarge';
+  readonly reason: 'changed' | 'lock' | 'leased' | 'tooLarge';
 }
 
 /** By default, a server accepts 128 comparisons. A move needs one for each key, and one for each of the two ranges. */
@@ -87,6 +94,8 @@ interface Item {
   readonly key: Bytes;
   readonly existing: KeyValue | undefined;
   readonly isOmitted: boolean;
+  /** The source is known to be a key of an index. */
+  readonly isDerived: boolean;
   /** True if the destination stays as it is, because the key is omitted or `keepsNewer` protects it. */
   readonly isKept: boolean;
 }
@@ -105,19 +114,28 @@ export const destinationOf = ({ from, to }: Relocation, key: Bytes): Bytes =>
 
 /** Plans a copy or a move. It only reads. */
 export function* planOf(job: Relocation): Steps<Plan> {
+  const plan = yield* planWith(job, new IndexKeys());
+  // The evidence for a mark may lie pages after it.
+  return plan.indexKeys.collections.size === 0 ? plan : yield* planWith(job, plan.indexKeys);
+}
+
+function* planWith(job: Relocation, indexKeys: IndexKeys): Steps<Plan> {
   const { keys, revision } = yield* countOf(job, job.from);
   const locks = new Map<string, Bytes>();
   const replaced: ReplacedKey[] = [];
-  let [bytes, leased, omitted] = [0, 0, 0];
+  const leased: Bytes[] = [];
+  let [bytes, omitted] = [0, 0];
   for (let next: Cursor | undefined = firstPage(job); next !== undefined;) {
-    const page: Page = yield* readPage(job, next);
+    const page: Page = yield* readPage(job, next, indexKeys);
     for (const item of page.items) {
       const { key, source, existing } = item;
       bytes += bytesOf(item);
-      const lock = brokenLockOf(job, item);
-      if (lock !== undefined) locks.set(keyChars(lock), lock);
+      for (const pair of lostLeasedOf(job, item)) {
+        const lock = lockNameOf(pair);
+        if (lock === undefined) leased.push(pair.key);
+        else locks.set(keyChars(lock), lock);
+      }
       if (item.isOmitted) omitted++;
-      else if (source.lease !== 0n) leased++;
       if (existing === undefined || isInSync(item)) continue;
       const lease = existing.lease === 0n ? 'none' : source.lease === 0n ? 'removed' : 'ofSource';
       replaced.push({ key, modRevision: existing.modRevision, isNewer: isNewer(item), lease });
@@ -125,18 +143,28 @@ export function* planOf(job: Relocation): Steps<Plan> {
     next = page.next;
   }
   const fitsOneTxn = keys <= atomicKeysMax && (keys === 1 || bytes <= txnBytesMax);
-  return { keys, revision, replaced, fitsOneTxn, locks: [...locks.values()], leased, omitted };
+  return { keys, revision, replaced, fitsOneTxn, locks: [...locks.values()], leased, omitted, indexKeys };
 }
 
 /** Whether a source key gets no counterpart at the destination. */
-export const isOmitted = (job: Relocation, source: ProtectedPair): boolean =>
-  protectionOf(source) === 'lock' || protectionOf({ ...source, key: destinationOf(job, source.key) }) === 'index';
+export function isOmitted(job: Relocation, source: ProtectedPair, indexKeys: IndexKeys): boolean {
+  const protection = protectionOf(source, indexKeys);
+  return protection === 'lock' || (protection === 'index' && mentionsIndex(destinationOf(job, source.key)));
+}
 
-/** The name of the lock that would lose a key. */
-function brokenLockOf({ kind }: Relocation, item: Item): Bytes | undefined {
-  const lost = [kind === 'move' ? item.source : undefined, isInSync(item) ? undefined : item.existing];
-  const lockKey = lost.find((pair) => protectionOf(pair) === 'lock');
-  return lockKey && lockNameOf(lockKey);
+/** The keys with a lease that their owners would lose. */
+function lostLeasedOf({ kind }: Relocation, item: Item): KeyValue[] {
+  const lost = [
+    kind === 'move' && !item.isDerived ? item.source : undefined,
+    isInSync(item) ? undefined : item.existing,
+  ];
+  return lost.flatMap((pair) => (pair === undefined || pair.lease === 0n ? [] : [pair]));
+}
+
+function obstacleOf(job: Relocation, item: Item): 'lock' | 'leased' | undefined {
+  const lost = lostLeasedOf(job, item);
+  if (lost.some((pair) => lockNameOf(pair) !== undefined)) return 'lock';
+  return lost.length > 0 && job.forcesLeased !== true ? 'leased' : undefined;
 }
 
 /** Executes a plan. It overwrites the keys that the plan lists, so the caller must have the user's consent. */
@@ -175,9 +203,10 @@ export class RelocationRun {
   *#atomic(): Steps<Outcome> {
     const job = this.#job;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const page = yield* readPage(job, { key: job.from, limit: atomicKeysMax });
+      const page = yield* readPage(job, { key: job.from, limit: atomicKeysMax }, this.#plan.indexKeys);
       if (page.next !== undefined) return { kind: 'rejected', reason: 'tooLarge' };
-      if (page.items.some((item) => brokenLockOf(job, item))) return { kind: 'rejected', reason: 'lock' };
+      const [reason] = page.items.flatMap((item) => obstacleOf(job, item) ?? []);
+      if (reason !== undefined) return { kind: 'rejected', reason };
       if (!page.items.every((item) => this.#mayWrite(item))) return { kind: 'rejected', reason: 'changed' };
       const result = yield this.#toSend(atomicTxn(job, page));
       if (result === 'tooLarge') return { kind: 'rejected', reason: 'tooLarge' };
@@ -194,7 +223,7 @@ export class RelocationRun {
     for (let pass = 1; ; pass++) {
       [this.#skipped, this.#conflicts] = [[], 0];
       for (let next: Cursor | undefined = firstPage(job); next !== undefined;) {
-        const page: Page = yield* readPage(job, next);
+        const page: Page = yield* readPage(job, next, this.#plan.indexKeys);
         yield* this.#write(page.items.filter((item) => this.#triage(item, pass)));
         next = page.next;
       }
@@ -211,7 +240,7 @@ export class RelocationRun {
       if (pass === 1) this.done += writtenCount([item]);
       return false;
     }
-    const reason = brokenLockOf(this.#job, item) ? 'lock' : this.#mayWrite(item) ? undefined : 'changed';
+    const reason = obstacleOf(this.#job, item) ?? (this.#mayWrite(item) ? undefined : 'changed');
     if (reason !== undefined) this.#skipped.push({ key: item.source.key, reason });
     return reason === undefined;
   }
@@ -329,12 +358,18 @@ interface Page {
 /** The first page is small, because its values may be large. */
 const firstPage = ({ from }: Relocation): Cursor => ({ key: from, limit: 8 });
 
-function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
+function* readPage(job: Relocation, { key, limit }: Cursor, indexKeys: IndexKeys): Steps<Page> {
   const result = yield* read([{ requestRange: { ...rangeOf(job, job.from), key, limit } }]);
   const { kvs = [], more = false } = result.responses[0]?.responseRange ?? {};
+  for (const source of kvs) indexKeys.add(source);
   const mapped = kvs.map((source) => ({ source, key: destinationOf(job, source.key) }));
   const existing = yield* lookUp(mapped.map(({ key }) => key));
-  const found = mapped.map((item, i) => ({ ...item, existing: existing[i], isOmitted: isOmitted(job, item.source) }));
+  const found = mapped.map((item, i) => ({
+    ...item,
+    existing: existing[i],
+    isOmitted: isOmitted(job, item.source, indexKeys),
+    isDerived: indexKeys.has(item.source),
+  }));
   const items = found.map((item) => ({
     ...item,
     isKept: item.isOmitted || (job.keepsNewer === true && isNewer(item)),

@@ -63,7 +63,7 @@ export class Mirror {
       call: (method, request) => target.call(method, request, { timeoutMs: 0 }),
     };
     // The indexes of a collection with a longer prefix lie in the mirrored range, and arrive with their records.
-    const guarded = targetPrefix.length > 0 ? invalidatingIndexes(untimed, targetPrefix.length) : target;
+    const guarded = targetPrefix.length > 0 ? invalidatingIndexes(session, untimed, targetPrefix.length) : target;
     const writes = this.#withRetries({
       call: async (method, request, options) => {
         await this.#claim?.hold();

@@ -124,6 +124,7 @@ test('the plan says why it leaves a key alone', async () => {
   model.write('deploy', 'app/expired', undefined);
   model.write('deploy', 'app/leased', '1', 9n);
   model.write('deploy', 'app/users#index/email', '');
+  model.write('ada', 'app/users#index/email/"a"/ada', '');
   for (const [key, ...users] of [
     ['others', 'ada'],
     ['shared', 'deploy', 'ada'],

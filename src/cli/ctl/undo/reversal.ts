@@ -14,12 +14,12 @@ import { type Bytes, equalBytes, noBytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { pagesOf } from '../../../client/kv/pages.js';
+import { bytesOfChars } from '../../../diagnosis/indexes.js';
 import { keyChars } from '../../../diagnosis/locks.js';
 import { type Event, EventEventType, type KeyValue, type ResponseHeader } from '../../../gen/api.js';
 import { joinByKey } from '../../join-by-key.js';
 import { BatchWriter, type Write, type WriteOutcome } from '../batch-writer.js';
-import { bytesOfChars } from '../bulk/index-finder.js';
-import { protectionOf } from '../bulk/protection.js';
+import { lazyIndexKeys, type Protection, protectionOf } from '../bulk/protection.js';
 import { type Authorship, author } from './authorship.js';
 import { type BusyJobs, busyJobsOf, type WorkKey, workOf } from './stored-work.js';
 
@@ -73,10 +73,13 @@ export async function* stepsOf(cluster: Cluster, job: Reversal): AsyncGenerator<
       latest = { of: work, jobs: await busyJobsOf(cluster, work, job) };
     return latest.jobs.get(work.claimKey);
   }
+  const indexKeysFor = lazyIndexKeys(() => [pairsAt(job.revision), pairsAt(job.planRevision)]);
   for await (const [old, now] of joinByKey(pairsAt(job.revision), pairsAt(job.planRevision))) {
     if (old && now && old.lease === now.lease && equalBytes(old.value, now.value)) continue;
     const key = (old ?? now)?.key ?? noBytes;
-    const action = actionOf(old, now, (await job.authorship?.of(key)) ?? author.user);
+    const indexKeys = await indexKeysFor(old, now);
+    const protection = protectionOf(now, indexKeys) ?? protectionOf(old, indexKeys);
+    const action = actionOf({ old, now }, protection, (await job.authorship?.of(key)) ?? author.user);
     if (action === undefined) continue;
     const work = isWrite(action) ? (workOf(now) ?? workOf(old)) : undefined;
     yield { action: (await busyActionOf(work)) ?? action, key, old, now, work };
@@ -84,9 +87,12 @@ export async function* stepsOf(cluster: Cluster, job: Reversal): AsyncGenerator<
 }
 
 /** Returns undefined for a key that only others have written. */
-function actionOf(old: KeyValue | undefined, now: KeyValue | undefined, authors: number): Action | undefined {
+function actionOf(
+  { old, now }: Pick<Step, 'old' | 'now'>,
+  protection: Protection | undefined,
+  authors: number,
+): Action | undefined {
   if (authors === author.other) return undefined;
-  const protection = protectionOf(now) ?? protectionOf(old);
   if (protection !== undefined) return protection === 'index' ? 'index' : 'leased';
   if (authors & author.other) return 'shared';
   if (authors & author.unknown) return 'unknownAuthor';

@@ -9,11 +9,11 @@ import type { Caller } from '../../../client/caller.js';
 import { EtcdError } from '../../../client/errors.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { pagesOf } from '../../../client/kv/pages.js';
+import { bytesOfChars } from '../../../diagnosis/indexes.js';
 import { keyChars } from '../../../diagnosis/locks.js';
 import type { KeyValue } from '../../../gen/api.js';
 import { itemPattern } from '../../../recipes/queue/layout.js';
 import { joinByKey } from '../../join-by-key.js';
-import { bytesOfChars } from '../bulk/index-finder.js';
 import { withNote } from '../failure.js';
 
 export interface WorkKey {

@@ -143,7 +143,7 @@ async function carryOut(session: Session, job: Reversal, planned: number): Promi
   // Printed first, because a process that is killed prints nothing more.
   session.output.err(`The state before this undo is revision ${job.planRevision}.\n`);
   const signal = cancelSignal();
-  const guarded = invalidatingIndexes(session.bulkCaller(signal));
+  const guarded = invalidatingIndexes(session, session.bulkCaller(signal));
   let [written, kept, ownRevision] = [0, 0, 0];
   const cluster: Pick<Caller, 'call'> = {
     async call(method, request, options) {

@@ -2,8 +2,8 @@
 import { text } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
+import { bytesOfChars } from '../../../diagnosis/indexes.js';
 import type { KeyValue } from '../../../gen/api.js';
-import { bytesOfChars } from '../bulk/index-finder.js';
 import type { Step } from './reversal.js';
 import type { WorkKey } from './stored-work.js';
 

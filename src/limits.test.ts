@@ -34,6 +34,7 @@ const limits: Readonly<Record<string, number>> = {
   'comparisons in': Number(options.maxTxnOps.fallback),
   'comparisons and operations at all depths': constant('src/wire/messages/request-filter', 'txnElementsMax'),
   'transaction nesting': constant('src/wire/messages/txn-request', 'txnDepthMax'),
+  'bytes between the first and last': constant('src/base/keys/glob', 'middleBytesMax'),
   'protobuf nesting': constant('src/wire/proto/failure', 'messageDepthMax'),
   'JSON nesting': constant('src/http/json/json-scanner', 'depthMax'),
   'response size': constant('src/apply/outcome', 'responseBytesMax') + 1,

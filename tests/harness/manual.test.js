@@ -10,7 +10,7 @@ import { shellBlocksOf } from './manual.js';
 const destructive = new RegExp(
   [
     '(^|[&|;] *)(mv|rm|rmdir|chown|kill|quorate|etcd) ',
-    'quoratectl .*\\b(del|compaction|member (remove|update)|auth enable|finalize|downgrade|restore|revoke)\\b',
+    'quoratectl .*\\b(del|(?<!-)compaction|member (remove|update)|auth enable|finalize|downgrade|restore|revoke)\\b',
     'utl (snapshot restore|backup restore|revert)',
     'kubectl delete|helm (uninstall|upgrade|rollback)|kubeadm join|systemctl (restart|stop|disable)|apt (purge|remove)',
   ].join('|'),

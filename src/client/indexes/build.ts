@@ -8,9 +8,7 @@
  * A tool's writes put no entries, but delete the build token. The build then sets no mark, and the next call builds again.
  */
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { errorText } from '../../base/error-text.js';
 import { tokenValue } from '../../base/keys/index-keys.js';
-import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../caller.js';
 import type { Remaining } from '../deadline.js';
 import { EtcdError, exceedsTxnLimits } from '../errors.js';
@@ -20,6 +18,7 @@ import type { Pair } from '../kv/pair.js';
 import type { Space } from '../kv/space.js';
 import { type Entries, withDeadline } from './entries.js';
 import { type Term, termsMax } from './layout.js';
+import { type Obstacle, obstacleOf } from './obstacle.js';
 import { UniqueIndexError } from './unique-index-error.js';
 
 /** etcd counts the operations of a nested transaction together with those of its parent. */
@@ -60,22 +59,6 @@ async function commitAll<Read>(entries: Entries<Read>, operations: Operation<unk
     await commitAll(entries, operations.slice(0, operations.length >> 1), remaining);
     await commitAll(entries, operations.slice(operations.length >> 1), remaining);
   }
-}
-
-/** An index cannot be built, because of a record or a missing permission. */
-export class BuildError extends Error {}
-
-/** A record that cannot be indexed, and so keeps an index from being complete. */
-export interface Obstacle {
-  readonly index: string;
-  readonly key: Uint8Array;
-  readonly error: Error;
-}
-
-export function obstacleOf(index: string, { key, keyBytes }: Pair<unknown>, cause: unknown): Obstacle {
-  const advice = 'delete it, or fix it through a collection without indexes and call buildIndexes()';
-  const message = `index '${index}': the record '${visibleText(key)}' cannot be indexed: ${errorText(cause)} (${advice})`;
-  return { index, key: keyBytes.slice(), error: new BuildError(message, { cause }) };
 }
 
 /** With two obstacles, a write to one of them still knows of another. */

@@ -5,8 +5,9 @@ import { EtcdError } from '../errors.js';
 import { KeyRef } from '../kv/operation.js';
 import { perClient } from '../per-client.js';
 import { signalOf } from '../time-limit.js';
-import { addEntries, BuildError, type Obstacle, obstacleOf } from './build.js';
+import { addEntries } from './build.js';
 import type { Entries } from './entries.js';
+import { BuildError, type Obstacle, obstacleOf } from './obstacle.js';
 
 /** The builds that a client has in progress, so that concurrent calls share one. */
 const buildsOf = perClient(() => new Map<string, Promise<Obstacle[]>>());

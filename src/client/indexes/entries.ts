@@ -20,6 +20,7 @@ import { Txn } from '../kv/txn.js';
 import { paced } from '../paced-caller.js';
 import type { ClientParts } from '../parts.js';
 import type { IndexLayout, Term } from './layout.js';
+import { obstacleOf } from './obstacle.js';
 import { UniqueIndexError } from './unique-index-error.js';
 
 /** etcd's default for `--max-txn-ops`. */
@@ -143,7 +144,7 @@ export class Entries<Read> {
     return found;
   }
 
-  /** Yields the records from the key `first` on that have a term, all at one revision. */
+  /** Yields the records from the key `first` on that have a term, all at one revision. Throws if it cannot tell. */
   async *#scan(term: Term, first: Uint8Array, read: ReadOptions, remaining: Remaining) {
     const { layout } = this;
     const span = { ...layout.records.span({ prefix: '' }), key: concatBytes([layout.records.within, first as Bytes]) };
@@ -156,6 +157,8 @@ export class Entries<Read> {
           const get = this.at(layout.entryKey(term, record.keyBytes)).get({ revision });
           const [entry] = (await this.paced().txn().then(get).commit(remaining())).results;
           hasTerm = entry !== undefined && layout.confirms(record, entry) === true;
+          const stored = layout.storedTermsOf(record, term.index);
+          if (!hasTerm && stored.terms === undefined) throw obstacleOf(term.index, record, stored.cause).error;
         }
         if (hasTerm) yield record;
       }

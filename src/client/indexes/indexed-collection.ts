@@ -13,11 +13,12 @@ import type { AttachOptions, DeleteOptions, DeleteResult, PutOptions, PutResult,
 import type { Space } from '../kv/space.js';
 import { checkAtOptions } from '../mistyped-options.js';
 import type { ClientParts } from '../parts.js';
-import { addEntries, BuildError, checkEntries } from './build.js';
+import { addEntries, checkEntries } from './build.js';
 import { ensureBuilt, unbuiltOf } from './ensure-built.js';
 import { Entries, type FindOptions } from './entries.js';
 import { IndexedKeyRef, IndexedRangeRef } from './indexed-refs.js';
 import { type Index, IndexLayout, type IndexValue } from './layout.js';
+import { BuildError } from './obstacle.js';
 
 /** Options for `collection`. */
 export interface CollectionOptions<Value, Name extends string> {
@@ -97,8 +98,8 @@ export class IndexedCollection<Written, Read, Name extends string = string> exte
    * builds it too, so use this method to do that ahead of time, or after writes that bypassed the indexes.
    *
    * If records share a unique value, or one cannot be indexed, the call indexes all others and then throws. A new index
-   * that lacks a record is not used: until that record is fixed or deleted, `find` reads all records, and writes of
-   * a value that is unique in it throw.
+   * that lacks a record is not used: until that record is fixed or deleted, `find` throws if the schema or
+   * `by` rejects it, and so do writes of a value that is unique in the index.
    */
   async buildIndexes(options: CallOptions = {}): Promise<void> {
     checkBuildOptions(options);

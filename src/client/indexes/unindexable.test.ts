@@ -49,9 +49,8 @@ test('an index that throws for a record fails alone', async () => {
   await etcd.collection('second/', undefined, { indexes: { email } }).put('ada', { email: 'a' });
   const users = etcd.collection('second/', undefined, { indexes: { email, city } });
   await rejects(users.buildIndexes(), /the record 'ada' cannot be indexed/);
-  await etcd.collection<User>('second/').put('bob', { address: { city: 'b' } });
-  deepEqual([await keysOf(users.find('city', 'b')), await users.countBy('city', 'c')], [['bob'], 0]);
-  await users.delete('bob');
+  await rejects(users.find('city', 'c'), /the record 'ada' cannot be indexed/);
+  await rejects(users.countBy('city', 'c'), /the record 'ada' cannot be indexed/);
   deepEqual(await keysOf(users.find('email', 'a')), ['ada']);
   await rejects(users.put('eve', { email: 'a', address: { city: 'c' } }), UniqueIndexError);
   await users.put('ada', { email: 'b', address: { city: 'c' } });

@@ -137,3 +137,19 @@ test('the plan says why it leaves a key alone', async () => {
     ['leased', 'leased', 'shared', 'unknownAuthor', 'index'],
   );
 });
+
+test('a finished job does not return while a later one with its ID is running', async () => {
+  const model = new ModelCluster();
+  const itemOf = (n: number, id: string) => `50000/${`${n}`.repeat(16)}/000-${`${n}`.repeat(36)}.${id}`;
+  const finished = [itemOf(1, 'acct'), itemOf(2, 'other')].map((item) => `app/jobs/ready/${item}`);
+  for (const key of finished) model.write('ada', key, '1');
+  const { revision } = model;
+  for (const key of finished) model.write('ada', key, undefined);
+  model.write('ada', `app/jobs/taken/${itemOf(3, 'acct')}`, '1');
+  model.write('ada', `app/jobs/worker/${itemOf(3, 'acct')}`, '', 9n);
+  const steps = await Array.fromAsync(stepsOf(model.callerFor('undo'), jobOf(model, revision, undefined)));
+  deepEqual(
+    steps.map(({ action }) => action),
+    ['running', 'recreate', 'running', 'leased'],
+  );
+});

@@ -71,7 +71,7 @@ export async function* stepsOf(cluster: Cluster, job: Reversal): AsyncGenerator<
     if (work?.claimKey === undefined) return undefined;
     if (latest?.of.name !== work.name || latest.of.recipe !== work.recipe)
       latest = { of: work, jobs: await busyJobsOf(cluster, work, job) };
-    return latest.jobs.get(work.claimKey);
+    return latest.jobs(work);
   }
   const indexKeysFor = lazyIndexKeys(() => [pairsAt(job.revision), pairsAt(job.planRevision)]);
   for await (const [old, now] of joinByKey(pairsAt(job.revision), pairsAt(job.planRevision))) {

@@ -12,6 +12,7 @@ import { pagesOf } from '../../../client/kv/pages.js';
 import { bytesOfChars } from '../../../diagnosis/indexes.js';
 import { keyChars } from '../../../diagnosis/locks.js';
 import type { KeyValue } from '../../../gen/api.js';
+import { idOf } from '../../../recipes/queue/item-id.js';
 import { itemPattern } from '../../../recipes/queue/layout.js';
 import { joinByKey } from '../../join-by-key.js';
 import { withNote } from '../failure.js';
@@ -26,6 +27,8 @@ export interface WorkKey {
   readonly role: 'job' | 'failedJob' | 'claim' | 'record' | 'position';
   /** Set if workers claim the job. It is the same for all keys of a job. */
   readonly claimKey?: string;
+  /** The ID of a queue's job, which a later job may have too. */
+  readonly id?: string | undefined;
 }
 
 const queueKey = new RegExp(String.raw`^(.*)/(ready|taken|later/\d{15}|failed|worker|attempts)/(${itemPattern})$`, 's');
@@ -40,9 +43,9 @@ export function workOf(pair: Pick<KeyValue, 'key' | 'value'> | undefined): WorkK
   const idsOf = /^(.*)\/ids\/~[^/]+$/s.exec(key)?.[1];
   const job = queueKey.exec(idsOf === undefined ? key : `${idsOf}/${keyChars(pair.value.subarray(0, 1024))}`);
   if (job !== null) {
-    const [, name = '', section = '', item] = job;
+    const [, name = '', section = '', item = ''] = job;
     const role = idsOf === undefined ? (queueRoles[section] ?? 'job') : 'record';
-    return { recipe: 'queue', name, role, claimKey: `${name}/worker/${item}` };
+    return { recipe: 'queue', name, role, claimKey: `${name}/worker/${item}`, id: idOf(item) };
   }
   const task =
     /^(.*)\/board\/(tasks|claims)\/(.+)$/s.exec(key) ?? (hasValue(/^$/) ? /^(.*)\/(tries)\/(.+)$/s.exec(key) : null);
@@ -61,12 +64,12 @@ export function workOf(pair: Pick<KeyValue, 'key' | 'value'> | undefined): WorkK
 }
 
 /**
- * By claim key, the jobs that an undo leaves to their workers.
+ * By claim key and by ID, the jobs that an undo leaves to their workers. An earlier job with such an ID must not return.
  *
  * A job has `moved` if it exists at both revisions, under different keys. Moving it back would take two writes, and a
  * worker that claimed it before or between them would leave it doubled.
  */
-export type BusyJobs = ReadonlyMap<string, 'running' | 'moved'>;
+export type BusyJobs = (work: WorkKey) => 'running' | 'moved' | undefined;
 
 /** Reads the whole queue or pool, because the prefix of an undo may cover only some keys of a job. */
 export async function busyJobsOf(
@@ -85,9 +88,10 @@ export async function busyJobsOf(
     }
   }
   const busy = new Map<string, 'running' | 'moved'>();
+  const busyIds = new Map<string | undefined, 'running' | 'moved'>();
   const changed = new Set<string>();
   for await (const [old, now] of joinByKey(keysAt(revisions.revision), keysAt(revisions.planRevision))) {
-    const { role, claimKey } = workOf(now ?? old) ?? {};
+    const { role, claimKey, id } = workOf(now ?? old) ?? {};
     if (claimKey === undefined || role === 'record') continue;
     if (role === 'claim') {
       if (now !== undefined) busy.set(claimKey, 'running');
@@ -96,6 +100,8 @@ export async function busyJobsOf(
       if (changed.delete(claimKey)) busy.set(claimKey, 'moved');
       else changed.add(claimKey);
     }
+    const state = busy.get(claimKey);
+    if (id !== undefined && state !== undefined) busyIds.set(id, state);
   }
-  return busy;
+  return ({ claimKey = '', id }) => busy.get(claimKey) ?? busyIds.get(id);
 }

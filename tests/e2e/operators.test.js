@@ -8,7 +8,7 @@ import { service } from '../../dist/recipes/index.js';
 import { Certificates } from '../harness/certificates.js';
 import { startCluster } from '../harness/cluster.js';
 import { startMember } from '../harness/member.js';
-import { outputOf, run } from '../harness/processes.js';
+import { outputOf, run, startProcess } from '../harness/processes.js';
 import { commandOf, root } from '../harness/programs.js';
 import { tempDir } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
@@ -168,4 +168,12 @@ test('on etcd, a user who may not read the place of an index must say that there
   match((await ctl(...line)).stderr, /cannot tell whether app\/ .*--assume-no-index/s);
   match((await ctl(...line, '--assume-no-index')).stderr, /^Note: this invalidates the indexes of app\/users\//);
   equal((await ctl('--user=ops:r', 'get', 'app/users#index/name')).stdout, '');
+
+  const source = await startMember(t);
+  await source.connect().put('app/port', '5432');
+  const flags = [`--endpoints=${source.url}`, '--prefix=app/', '--dest-user=ops:r', member.endpoint];
+  const mirror = startProcess(t, commandOf('quoratectl', 'make-mirror', ...flags), { cwd: dir });
+  const isCopied = async () => (await ctl('--user=ops:r', 'get', 'app/port')).stdout.includes('5432');
+  await waitFor('the mirror', async () => !mirror.isRunning || (await isCopied()));
+  ok(await isCopied(), mirror.stderr);
 });

@@ -23,7 +23,7 @@ function plain(text) {
 const isLog = /^\{"level":/;
 /** Help texts also list what only quoratectl has. */
 const isOwn =
-  /^ *(--glob|--time|--tree|backup|clients|config|--context|context|cp|--decode|--dry-run|--start-over|--assume-no-index|--replica|--show-secrets|diff|doctor|drain|du|export|history|import|locks|ls|migrate|mv|queue|rebalance|reconcile|services|top|undo|undrain)[ \t]|^ETCDCTL_CONTEXT=/;
+  /^ *(--glob|--time|--tree|backup|clients|config|--context|context|cp|--decode|--dry-run|--start-over|--replica|--show-secrets|diff|doctor|drain|du|export|history|import|locks|ls|migrate|mv|queue|rebalance|reconcile|services|top|undo|undrain)[ \t]|^ETCDCTL_CONTEXT=/;
 /** Advice follows etcdctl's own text, on lines of its own. */
 const isAdvice =
   /^(Hint: |Warning: (--write-out |\S+ is not encrypted, |the white space around |user \S+ already existed))/;

@@ -13,11 +13,11 @@ import { IndexGuard } from './index-guard.js';
 const tokenOf = (collection: string) => text(tokenKeyOf(collection));
 const put = (key: string, value = '{}') => ({ key: utf8(key), put: { value: utf8(value) } });
 
-function guardOf(model: ModelCluster, around?: Parameters<ModelCluster['callerFor']>[1]) {
+function guardOf(model: ModelCluster, around?: Parameters<ModelCluster['callerFor']>[1], prefixBytesMax?: number) {
   const caller = model.callerFor('tool', around);
   const guard = new IndexGuard(
     { txn: (txn) => caller.call(kvService.txn, txn), covering: (keys) => caller.call(indexesService.covering, keys) },
-    { errorOf: ({ reason, key }) => new Error(`${reason} ${text(key)}`) },
+    { errorOf: ({ reason, key }) => new Error(`${reason} ${text(key)}`), prefixBytesMax },
   );
   return { guard, writer: new BatchWriter(guard.around(caller), () => {}) };
 }
@@ -154,5 +154,16 @@ test('existing keys with long names take one look-up for a batch', async () => {
     for (const key of keys.sort()) await writer.add(put(key));
     await writer.flush();
     ok(model.requests <= 2 * Math.ceil(keys.length / 127) + 2, `${model.requests} requests`);
+  }
+});
+
+test('a mirror invalidates an index that is first built while it runs, also by 0.9.0', async () => {
+  for (const isMember of [true, false]) {
+    const model = Object.assign(new ModelCluster(), { isMember });
+    const { writer } = guardOf(model, undefined, 'old/'.length);
+    await writer.send([put('old/1')]);
+    for (const key of ['old#index/x', 'old#index/x/1/1']) model.write('client', key, '');
+    await writer.send([put('old/2')]);
+    equal(model.pairs.has('old#index/x'), false);
   }
 });

@@ -94,8 +94,6 @@ export class IndexGuard {
   readonly #markNames = new Map<string, Bytes>();
   /** The mod revisions of other programs' keys that have the name of a token. */
   readonly #foreignRevisions = new Map<string, number>();
-  /** The prefixes of the last look-up, if it found no index. A mirror has the same ones for every transaction. */
-  #unindexedId: string | undefined;
   #mayWatchFolders = true;
 
   constructor(calls: IndexCalls, options: GuardOptions) {
@@ -142,7 +140,6 @@ export class IndexGuard {
   }
 
   async #invalidate(changes: readonly KeyChange[], denial: Refusal['reason']): Promise<void> {
-    this.#unindexedId = undefined;
     if ((await this.#indexesOf(changes, denial)).length > 0) await this.#sendFor(changes, {}, denial);
   }
 
@@ -179,7 +176,6 @@ export class IndexGuard {
       );
       for (const [at, { collection }] of watched.entries())
         this.#foreignRevisions.set(collection, tokens[at]?.modRevision ?? 0);
-      this.#unindexedId = undefined;
     }
   }
 
@@ -189,8 +185,7 @@ export class IndexGuard {
     const recordKeys = recordKeysIn(changes);
     const prefixes = this.#prefixesOf(recordKeys);
     if (!assumesNoIndex) await this.#requireNoNewMark(changes, prefixes);
-    const id = JSON.stringify(prefixes);
-    const findings = known ?? (await this.#finder.find(id === this.#unindexedId ? [] : recordKeys));
+    const findings = known ?? (await this.#finder.find(recordKeys));
     const touched = changes.flatMap(({ key, put }) =>
       placesOf(keyChars(key)).flatMap(({ collection, rest }) => (put && !/^$|\//.test(rest) ? [] : [collection])),
     );
@@ -213,8 +208,6 @@ export class IndexGuard {
       else if (finding !== undefined && state?.kind !== 'none' && !assumesNoIndex)
         throw this.#error(state === undefined ? 'unreadable' : 'mark', collection, state?.keys[0]);
     }
-    if (recordKeys.length > 0)
-      this.#unindexedId = indexed.length === 0 && (skipped ?? known) === undefined ? id : undefined;
     return indexed;
   }
 

@@ -17,7 +17,6 @@ import { argumentBytes } from '../argument-bytes.js';
 import { openChannel, userAndPassword } from '../connect.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
-import { assumeNoIndexFlag } from '../index-check.js';
 import { requestWith } from '../metrics.js';
 import { forecastTimeoutMs, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
@@ -38,7 +37,6 @@ export const makeMirrorCommand: Command = {
     text('prefix', 'Key-value prefix to mirror'),
     int('rev', 'Specify the kv revision to start to mirror'),
     bool('start-over', 'Start even without a valid checkpoint, and keep the keys that only the destination has'),
-    assumeNoIndexFlag,
     uint('max-txn-ops', 'Maximum number of operations permitted in a transaction during syncing updates.', '128'),
     text('dest-prefix', 'destination prefix to mirror a prefix to a different prefix in the destination cluster'),
     bool('no-dest-prefix', 'mirror key-values to the root of the destination cluster'),

@@ -9,7 +9,7 @@ import { Backoff } from '../../../client/retry.js';
 import { type Event, EventEventType, type KeyValue, kvService, type ResponseHeader } from '../../../gen/api.js';
 import { BatchWriter, type Write } from '../batch-writer.js';
 import { badArguments, exitCode, Failure, goErrorText } from '../failure.js';
-import { invalidatingIndexes } from '../index-check.js';
+import { invalidatingKnownIndexes } from '../index-check.js';
 import { pairsUnder } from '../quota-forecast.js';
 import type { Session } from '../session.js';
 import { cancellationOf, ResponseWatch, readAheadBytes } from '../watch/response-watch.js';
@@ -63,7 +63,7 @@ export class Mirror {
       call: (method, request) => target.call(method, request, { timeoutMs: 0 }),
     };
     // The indexes of a collection with a longer prefix lie in the mirrored range, and arrive with their records.
-    const guarded = targetPrefix.length > 0 ? invalidatingIndexes(session, untimed, targetPrefix.length) : target;
+    const guarded = targetPrefix.length > 0 ? invalidatingKnownIndexes(untimed, targetPrefix.length) : target;
     const writes = this.#withRetries({
       call: async (method, request, options) => {
         await this.#claim?.hold();

@@ -169,7 +169,7 @@ for (const program of ['quorate', 'etcd']) {
     await restore();
     await mirror.fails(/the source has been restored or replaced/);
     await write(from, ...manyWrites('app/a'));
-    await start().fails(/restore.*\n.*\n {2}app\/lost\n/);
+    await start().fails(/restore.*\n(If another source .*\n)?.*\n {2}app\/lost\n/);
     await write(to, { 'app/lost': null });
     await sync({ 'app/a': '11' });
   });

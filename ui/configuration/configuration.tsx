@@ -36,7 +36,9 @@ export function Configuration() {
             {t('all')}
           </button>
         </div>
-        <span class="quiet">{t('Options are set at startup. quoratectl config changes some of them for a while.')}</span>
+        <span class="quiet">
+          {t('Options are set at startup. quoratectl config changes some of them for a while.')}
+        </span>
       </header>
       <Refusal reason={refusal} />
       <Unreported members={members} />

@@ -211,7 +211,7 @@ const importLines = {
   parse(input) {
     const pairs = readPairs(text(input));
     for (const { key, value } of pairs ?? [])
-      same(readPairs(pairLine(/** @type {any} */ ({ key, value, lease: 0n }))), [{ key, value, hasLease: false }]);
+      same(readPairs(pairLine(/** @type {any} */ ({ key, value, lease: 0n }))), [{ key, value, lease: 0n }]);
     // Streams cost a hundred times as much, so few inputs go through them: as they are, or as UTF-16.
     if (input.length % 32 !== 0 || (input.at(-2) ?? 0) % 4 !== 0) return pairs !== undefined;
     const file = input.length % 64 === 0 ? input : Uint8Array.from([0xff, 0xfe, ...input]);

@@ -27,7 +27,7 @@ export function isBrowserHello(bytes: Buffer): boolean {
   return false;
 }
 
-/** A post-quantum hello with a session ticket takes about a quarter of this. Go accepts 64 KiB. */
+/** The size of the buffers that a connection is charged for. Go accepts 64 KiB. */
 export const helloBytesMax = 16_384;
 /** The header of a record, and that of the handshake message in it. */
 const headBytes = 9;

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { describe, test } from 'node:test';
 import { shellWord } from '../../../dist/base/text/shell-word.js';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
+import { parse } from 'yaml';
 import { blocksOf, sessionOf } from '../../../tools/docs/code-blocks.js';
 import { freePort, startMember } from '../../harness/member.js';
 import { run, startProcess } from '../../harness/processes.js';
@@ -107,16 +108,26 @@ for (const shell of shells)
     const ports = new Map();
     for (let port = 2379; port <= 2384; port++) ports.set(String(port), await freePort());
     // In one pass, because a free port may contain the digits of another one of these.
-    const blocks = blocksOf('docs/tutorials/secure-cluster.md').map(({ code }) =>
-      code.replace(/\b23\d\d\b/g, (port) => ports.get(port) ?? port),
-    );
+    const codeOf = (page) =>
+      blocksOf(page).map(({ code }) => code.replace(/\b23\d\d\b/g, (port) => ports.get(port) ?? port));
+    const blocks = codeOf('docs/tutorials/secure-cluster.md');
+    const blockWith = (page, words) => codeOf(`docs/how-to/${page}`).find((code) => code.includes(words));
+    const [job] = parse(blockWith('monitoring.md', 'tls_config')).scrape_configs;
+    const { ca_file: ca, cert_file: cert, key_file: key } = job.tls_config;
+    const scrape = (target) =>
+      `curl -s -o /dev/null -w 'metrics: %{http_code}\\n' --cacert ${ca} --cert ${cert} --key ${key} ${job.scheme}://${target}/metrics`;
+    const guides = [
+      blockWith('monitoring.md', 'issue prometheus'),
+      ...job.static_configs[0].targets.map(scrape),
+      blockWith('auth.md', '/quorate/'),
+    ];
     const cwd = tempDir(t);
     symlinkSync(join(root, 'bin'), join(cwd, 'bin'));
     const stop = blocks.pop();
     const askPeerPort = (name) =>
       `curl -s -o /dev/null -w '${name}: %{http_code}\\n' --cacert certs/ca.crt --cert certs/${name}.crt --key certs/${name}.key https://127.0.0.1:${ports.get('2380')}/members`;
     const checks = ['as shop get other', ...['b', 'shop', 'root'].map(askPeerPort)];
-    const script = ['set -e', ...blocks, 'set +e', ...checks, stop, 'wait', 'echo stopped'].join('\n');
+    const script = ['set -e', ...blocks, 'set +e', ...checks, ...guides, stop, 'wait', 'echo stopped'].join('\n');
     const env = { ...commandTimeout, ETCD_ELECTION_TIMEOUT: '10000' };
     const child = startProcess(t, pasted(shell, script), { cwd, env, group: true });
     await waitFor(
@@ -125,6 +136,7 @@ for (const shell of shells)
       240_000,
     );
     match(child.stdout, /OK\nshop\/apples\n12\nb: 200\nshop: 000\nroot: 000\n/);
+    match(child.stdout, /(metrics: 200\n){3}\{.*"isRoot":true/s);
     match(child.stderr, /permission denied/);
     const untracked = await run(pasted(shell, 'git init --quiet && git status --porcelain --untracked-files=all'), {
       cwd,

@@ -105,6 +105,18 @@ test('each generated page has a short page with the same title in the repository
   for (const [page, text] of generatedPages) equal(titleOf(readStored(page)), titleOf(text));
 });
 
+test('a link to a heading of a generated page also finds that heading in a clone', () => {
+  const missing = pages.flatMap((page) =>
+    [...readStored(page).matchAll(/\]\(([^)\s#]+\.md)#([^)\s]+)\)/g)]
+      .filter(([, file = '', anchor = '']) => {
+        const target = join(dirname(page), file);
+        return readGenerated(target) !== undefined && !anchorsIn(readStored(target)).has(anchor);
+      })
+      .map(([, file, anchor]) => `${page}: ${file}#${anchor}`),
+  );
+  deepEqual(missing, []);
+});
+
 test('pages and headings that messages, comments, alerts and deployment files refer to exist', () => {
   const sources = ['src', 'ui', 'bin', 'deploy', 'examples'].flatMap((folder) =>
     filesIn(folder, /(?<!\.test)\.(tsx?|js|ya?ml|json|txt|tpl|service|default)$|Dockerfile$/),

@@ -1,7 +1,7 @@
 // Proves: a cluster with users, quotas and continuous backups goes from the last release to this version, back by replacing
-// its members, and forward again, under writes and with the commands of docs/how-to/upgrades.md. Nothing is lost, every
-// member enforces the permissions and the quotas all along, and both versions restore the backup. A sole member goes back
-// by a snapshot. `UPGRADE_ROUNDS` sets how often the cluster goes back and forward again.
+// its members, and forward again, under writes and with the commands of docs/how-to/upgrades.md and draining.md. Nothing
+// is lost, every member enforces the permissions and the quotas all along, and both versions restore the backup. A sole
+// member goes back by a snapshot. `UPGRADE_ROUNDS` sets how often the cluster goes back and forward again.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -34,16 +34,18 @@ const quotas = {
   ],
 };
 
-const page = readFileSync(join(root, 'docs', 'how-to', 'upgrades.md'), 'utf8');
+const lines = ['docs/how-to/upgrades.md', 'docs/how-to/draining.md']
+  .flatMap((page) => readFileSync(join(root, page), 'utf8').split('\n'))
+  .map((line) => line.trim());
 
-/** Returns the page's command line that begins with these words. `values` replace the words that the reader would. */
+/** Returns the manual's command line that begins with these words. `values` replace the words that the reader would. */
 function lineOf(beginning, values) {
-  const line = page.split('\n').find((each) => each.startsWith(beginning));
-  ok(line, `docs/how-to/upgrades.md has no command ${beginning}`);
+  const line = lines.find((each) => each.startsWith(beginning));
+  ok(line, `the manual has no command ${beginning}`);
   return line.split(' ').map((word) => values[word] ?? word);
 }
 
-const documented = (beginning, values) => run(commandOf(...lineOf(beginning, values), asRoot));
+const documented = (beginning, values, ...flags) => run(commandOf(...lineOf(beginning, values), asRoot, ...flags));
 
 /** Starts the last release. Its tokens are signed, so that they survive the restarts. */
 async function startReleased(t, place, flags) {
@@ -102,13 +104,10 @@ async function prepare(t, cluster) {
   match(stdout, new RegExp(`${(await cluster.leader()).endpoint} .* true `));
 }
 
-async function handOver(cluster, leader) {
-  const other = cluster.members.find((member) => member !== leader);
-  const { header } = await call(other.url, 'status', {}, await logIn(other.url));
-  const values = { ID_OF_ANOTHER_MEMBER: BigInt(header.memberId).toString(16), URL_OF_THE_LEADER: leader.url };
-  await waitFor('another leader', async () => {
-    await documented('quoratectl move-leader', values);
-    return (await cluster.leader()) !== leader;
+async function drain(member) {
+  await waitFor(`the drain of ${member.name}`, async () => {
+    const { code } = await documented('quoratectl member drain', { m1: member.name }, `--endpoints=${member.url}`);
+    return code === 0;
   });
 }
 
@@ -133,12 +132,12 @@ async function rejoin(cluster, member) {
   await etcd.close();
 }
 
-/** The first member is killed instead of stopped, because machines fail during upgrades too. */
+/** The first member is killed instead of drained and stopped, because machines fail during upgrades too. */
 async function replaceAll(cluster, workload, program, needsSnapshot) {
   const leader = await cluster.leader();
   const order = [...cluster.members.filter((member) => member !== leader), leader];
   for (const member of order) {
-    if (member === (await cluster.leader())) await handOver(cluster, member);
+    if (member !== order[0] || member === (await cluster.leader())) await drain(member);
     await member.stop(member === order[0] ? 'SIGKILL' : 'SIGTERM');
     await workload.writes(missedWrites);
     const goesBack = program === releasedProgram;
@@ -146,8 +145,8 @@ async function replaceAll(cluster, workload, program, needsSnapshot) {
     member.program = program;
     await (goesBack ? rejoin(cluster, member) : cluster.start(member).ready());
     if (needsSnapshot) await member.process.logged('applied snapshot');
-    const values = { URL_OF_A_MEMBER: member.url };
-    await waitFor('health', async () => (await documented('quoratectl endpoint health', values)).code === 0);
+    const endpoint = `--endpoints=${member.url}`;
+    await waitFor('health', async () => (await documented('quoratectl endpoint health', {}, endpoint)).code === 0);
     await checkLimits(cluster);
   }
 }

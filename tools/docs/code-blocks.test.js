@@ -66,6 +66,17 @@ test('command lines in the text name real commands and flags, of either API', ()
   deepEqual(faults, []);
 });
 
+test('the README, the tutorials and the guides import the client and the recipes from one package', () => {
+  const faults = blocks.filter(
+    ({ place, code }) =>
+      /^(README|docs\/(tutorials|how-to)\/)/.test(place) && /['"]quorate\/(client|recipes)['"]/.test(code),
+  );
+  deepEqual(
+    faults.map(({ place }) => place),
+    [],
+  );
+});
+
 test('JSON blocks parse, and so do lines of JSON in other blocks unless they are abridged', () => {
   for (const { place, code } of inLanguage('json')) doesNotThrow(() => JSON.parse(code), place);
   for (const { place, code } of shellBlocks)

@@ -97,7 +97,7 @@ test("the last release's examples that have since been changed or removed", asyn
   const compilerOptions = { ...JSON.parse(settings.code).compilerOptions, strict: true };
   // The classes of the two packages differ, so the preamble must import from the same one as the example.
   const byProject = Map.groupBy(examples, ({ code }) =>
-    code.includes("'quorate-client") ? clientProject : fullProject,
+    code.includes("'quorate-client") && !/from 'quorate['/]/.test(code) ? clientProject : fullProject,
   );
   for (const [project, some] of byProject) await checkExamples(t, some, compilerOptions, project);
 });

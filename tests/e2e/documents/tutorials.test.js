@@ -1,15 +1,15 @@
 // Proves: the commands of the tour, in English and in Chinese, and of the first cluster print what the page shows. Those of
-// the tutorial on TLS and users set up a cluster that enforces its permissions. They are pasted into bash
-// and zsh, and only the ports are changed.
+// the tutorial on TLS and users set up a cluster that enforces its permissions, and that the guides' scrape job and
+// call of the status API reach. They are pasted into bash and zsh, and only the ports are changed.
 import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { parse } from 'yaml';
 import { shellWord } from '../../../dist/base/text/shell-word.js';
 import { freePorts } from '../../../dist/net/fixtures/free-ports.js';
-import { parse } from 'yaml';
 import { blocksOf, sessionOf } from '../../../tools/docs/code-blocks.js';
 import { freePort, startMember } from '../../harness/member.js';
 import { run, startProcess } from '../../harness/processes.js';

@@ -53,7 +53,7 @@ export default defineConfig({
                 .replace(/^.*\bdesc = |^.*\b(?:Error|x509|bind|connect): |\S+:\d{2,5}\S*|\b[\da-f]{14,16}\b/g, '')
                 .split(/[\s\p{P}]+/u)
                 .filter(Boolean),
-            boostDocument: (id) => (/\/internals\/|\/CHANGELOG/.test(id) ? 0.4 : 1),
+            boostDocument: (id) => (/\/internals\/|\/CHANGELOG|\/earlier-releases/.test(id) ? 0.4 : 1),
           },
         },
       },

@@ -1,7 +1,8 @@
-// Proves: when two changes of a text are merged, a line that only one side changed always stays.
+// Proves: when two changes of a text are merged, a line that only one side changed stays, and stays in its section.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../src/base/fixtures/seeds';
+import type { Random } from '../../src/base/random';
 import { mergeLines } from './line-merge';
 
 test('changes of different lines are all kept', () => {
@@ -42,4 +43,117 @@ test('two changes in one run of equal lines are not merged', () => {
 
 test('a text of more than 2,000 lines is not merged', () => {
   equal(mergeLines('a', 'a\n'.repeat(2000), 'b'), undefined);
+});
+
+type Fields = ReadonlyMap<string, string>;
+type Sections = readonly (readonly [name: string, fields: Fields])[];
+type Format = (name: string, fields: readonly string[]) => string;
+
+const indented = (fields: readonly string[], indent: string) => fields.map((field) => `${indent}${field}\n`).join('');
+const nested: Record<string, Format> = {
+  yaml: (name, fields) => `${name}:\n${indented(fields, '  ')}`,
+  'a list': (name, fields) => `- name: ${name}\n${indented(fields, '  ')}`,
+  ini: (name, fields) => `[${name}]\n${indented(fields, '')}\n`,
+  braces: (name, fields) => `service ${name} {\n${indented(fields, '\t')}}\n`,
+};
+/** Nothing shows which lines belong together, or the headings are all the same. */
+const flat: Record<string, Format> = {
+  comments: (name, fields) => `# ${name}\n${indented(fields, '')}`,
+  documents: (name, fields) => `---\nname: ${name}\nspec:\n${indented(fields, '  ')}`,
+  tables: (name, fields) => `[[service]]\nname = ${name}\n${indented(fields, '')}`,
+};
+
+const textOf = (sections: Sections, format: Format): string =>
+  sections
+    .map(([name, fields]) =>
+      format(
+        name,
+        [...fields].map(([field, value]) => `${field}: ${value}`),
+      ),
+    )
+    .join('');
+
+/** Few values, so that most lines repeat. */
+const someFields = (random: Random): Fields =>
+  new Map(['enabled', 'replicas', 'tls'].map((field) => [field, String(random.oneIn(5) ? random.below(3) : 0)]));
+
+type Edit = (name: string, fields: Fields) => Sections;
+
+function someEdit(random: Random, kinds: readonly string[]): Edit {
+  const [field, value, added] = [random.pick(['enabled', 'replicas', 'tls']), random.below(5), someFields(random)];
+  const kind = random.pick(kinds);
+  return (name, fields) => {
+    if (kind === 'set') return [[name, new Map(fields).set(field, String(value))]];
+    if (kind === 'add field') return [[name, new Map(fields).set('extra', String(value))]];
+    if (kind === 'remove field') return [[name, new Map([...fields].filter(([each]) => each !== field))]];
+    if (kind === 'remove') return [];
+    return [
+      [name, fields],
+      [`after-${name}`, added],
+    ];
+  };
+}
+
+/** Each side edits sections of its own. `gap` sections stay as they are after each one that may be edited. */
+function someMerge(random: Random, format: Format, kinds: readonly string[], gap: number) {
+  const plan = Array.from({ length: 4 + random.below(8) }, (_, at) => ({
+    name: `s${at}`,
+    fields: someFields(random),
+    owner: at % (gap + 1) === 0 ? random.pick(['me', 'them', '']) : '',
+    edit: someEdit(random, kinds),
+  }));
+  const by = (...who: string[]) =>
+    textOf(
+      plan.flatMap(({ name, fields, owner, edit }) => (who.includes(owner) ? edit(name, fields) : [[name, fields]])),
+      format,
+    );
+  const merge = mergeLines(by(), by('me'), by('them'));
+  return { found: merge?.conflicts.length === 0 ? merge.text(new Set()) : undefined, both: by('me', 'them') };
+}
+
+const allKinds = ['set', 'set', 'add field', 'remove field', 'add', 'remove'];
+
+for (const [name, format] of Object.entries({ ...nested, ...flat }))
+  test(`${name}: a merge without a conflict has each change in its own section`, () => {
+    forSeeds(400, (random) => {
+      const { found, both } = someMerge(random, format, allKinds, 0);
+      if (found !== undefined) equal(found, both);
+    });
+  });
+
+for (const [name, format] of Object.entries(flat))
+  test(`${name}: changed values of sections that lie apart are seldom a conflict`, () => {
+    const merged: boolean[] = [];
+    forSeeds(200, (random) => {
+      const { found, both } = someMerge(random, format, ['set'], 1);
+      merged.push(found === both);
+    });
+    const conflicts = merged.filter((isMerged) => !isMerged).length;
+    ok(conflicts <= 2 + merged.length / 50, `${conflicts} of ${merged.length}`);
+  });
+
+for (const [name, format] of Object.entries(nested))
+  test(`${name}: changes of sections that lie apart are never a conflict`, () => {
+    forSeeds(300, (random) => {
+      const { found, both } = someMerge(random, format, allKinds, 1);
+      equal(found, both);
+    });
+  });
+
+test('a change stays in its section while the other side adds one before it and removes one after it', () => {
+  const yaml = (services: Record<string, number>) =>
+    Object.entries(services)
+      .map(([name, replicas]) => `${name}:\n  enabled: true\n  replicas: ${replicas}\n  tls: true\n`)
+      .join('');
+  const found = mergeLines(
+    yaml({ web: 1, api: 2, cache: 2, mail: 1, search: 3 }),
+    yaml({ web: 1, api: 2, cache: 9, mail: 1, search: 3 }),
+    yaml({ web: 1, api: 2, jobs: 2, cache: 2, search: 3 }),
+  );
+  deepEqual([found?.conflicts, found?.text(new Set())], [[], yaml({ web: 1, api: 2, jobs: 2, cache: 9, search: 3 })]);
+});
+
+test('a nested field is not set twice, and a line that one side moved and the other removed does not return', () => {
+  equal(mergeLines('s:\n a: 1\n b: 2', 's:\n x: 1\n a: 1\n b: 2', 's:\n a: 1\n b: 2\n x: 2'), undefined);
+  equal(mergeLines('a\nb\nc\nd', 'b\nc\nd\na', 'b\nc\nd'), undefined);
 });

@@ -1,44 +1,110 @@
-/** A line-based three-way merge, for text that is not JSON. */
+/**
+ * A line-based three-way merge, for text that is not JSON.
+ *
+ * A plain diff may match a line such as `tls: true` with its twin in another section, and so move a change there. Here,
+ * lines match only if their headings do too. Where that does not tell lines apart, nothing is merged.
+ */
 import { diff3Merge, diffIndices } from 'node-diff3';
 import type { Conflict, Merge } from './merge';
+import { isBlank, type Line, lineReader } from './sections';
 
 /** The line limit, because diffing can take quadratic time. */
 const linesMax = 2000;
 
+type Lines = readonly Line[];
+
 /**
  * Merges by line, and names each conflict after its line in `base`. Returns undefined if the texts are too long, if the
- * changes are ambiguous, or if a field would be duplicated.
+ * place of a change is uncertain, or if the result would say something that neither side has.
  */
 export function mergeLines(base: string, mine: string, theirs: string): Merge | undefined {
-  const [old, own, other] = [base.split('\n'), mine.split('\n'), theirs.split('\n')];
-  if (Math.max(old.length, own.length, other.length) > linesMax) return undefined;
-  // A diff may place a change anywhere in a run of equal lines, so two changes there could land on the wrong lines.
-  if (mine !== theirs && changesRun(old, own) && changesRun(old, other)) return undefined;
-  const parts = diff3Merge(own, old, other).flatMap<string | Conflict>(({ ok, conflict }) =>
-    conflict === undefined
-      ? ok
-      : { name: `#${conflict.oIndex + 1}`, mine: textOf(conflict.a), theirs: textOf(conflict.b) },
+  if ([base, mine, theirs].some((text) => text.split('\n').length > linesMax)) return undefined;
+  const read = lineReader();
+  const [old, own, other] = [read(base), read(mine), read(theirs)];
+  if (mine !== theirs && mayMisplace(old, own, other)) return undefined;
+  const byId = new Map([...old, ...own, ...other].map((line) => [line.id, line]));
+  const linesOf = (ids: readonly string[] = []) => ids.flatMap((id) => byId.get(id) ?? []);
+  const parts = diff3Merge(idsOf(own), idsOf(old), idsOf(other)).map(({ ok, conflict }) => ({
+    name: conflict && `#${conflict.oIndex + 1}`,
+    mine: linesOf(conflict?.a ?? ok),
+    theirs: linesOf(conflict?.b),
+  }));
+  const conflicts = parts.flatMap<Conflict>(({ name, mine, theirs }) =>
+    name === undefined ? [] : { name, mine: textOf(mine), theirs: textOf(theirs) },
   );
-  const merge: Merge = {
-    conflicts: parts.filter((part) => typeof part === 'object'),
-    text: (fromThem) =>
-      parts
-        .flatMap((part) => (typeof part === 'object' ? part[fromThem.has(part.name) ? 'theirs' : 'mine'] : part) ?? [])
-        .join('\n'),
+  const joined = (fromThem: ReadonlySet<string | undefined>) =>
+    parts.flatMap((part) => (fromThem.has(part.name) ? part.theirs : part.mine));
+  const [allMine, allTheirs] = [joined(new Set()), joined(new Set(conflicts.map(({ name }) => name)))];
+  const keepsSections = (lines: Lines) => read(textOf(lines) ?? '').every(({ id }, at) => id === (lines[at]?.id ?? id));
+  if (![allMine, allTheirs].every((lines) => keepsSections(lines) && !repeatsField(lines, own, other)))
+    return undefined;
+  if (conflicts.length === 0 && revivesLine(allMine, old, [own, other])) return undefined;
+  return { conflicts, text: (fromThem) => textOf(joined(fromThem)) ?? '' };
+}
+
+/** A stretch of changed lines. */
+interface Hunk {
+  readonly removed: Lines;
+  readonly added: Lines;
+  /** The lines of the base that give it its place: those that it removes, or else its neighbors. */
+  readonly anchors: Lines;
+}
+
+function hunksOf(old: Lines, changed: Lines): readonly Hunk[] {
+  return diffIndices(idsOf(old), idsOf(changed)).map(({ buffer1: [at, length], buffer2: [addedAt, addedLength] }) => {
+    const removed = old.slice(at, at + length);
+    const neighbors = [old.slice(0, at).findLast(hasText), old.slice(at).find(hasText)].flatMap((line) => line ?? []);
+    const anchors = removed.some(hasText) ? removed.filter(hasText) : neighbors;
+    return { removed, added: changed.slice(addedAt, addedAt + addedLength), anchors };
+  });
+}
+
+/** Whether one side has changed a line that has a twin, while the other side may have shifted the twins. */
+function mayMisplace(old: Lines, own: Lines, other: Lines): boolean {
+  const [ownHunks, otherHunks] = [hunksOf(old, own), hunksOf(old, other)];
+  const hasTwin = (hunks: readonly Hunk[], opposite: Lines) => {
+    const counts = [countsOf(old, 'field'), countsOf(opposite, 'field')];
+    const isRepeated = (line: Line | undefined): boolean =>
+      line !== undefined && (counts.some((count) => count(line) > 1) || isRepeated(line.parent));
+    return hunks.some(({ anchors }) => anchors.some(isRepeated));
   };
-  return repeatsIn(merge.text(new Set())) > Math.max(repeatsIn(mine), repeatsIn(theirs)) ? undefined : merge;
-}
-
-/** Whether the diff removes a line that has an equal neighbor. */
-const changesRun = (old: string[], changed: string[]): boolean =>
-  diffIndices(old, changed).some(({ buffer1: [start, length] }) =>
-    old.slice(start, start + length).some((line, i) => line === old[start + i - 1] || line === old[start + i + 1]),
+  return (
+    (hasTwin(ownHunks, other) && shiftsLines(otherHunks, old)) ||
+    (hasTwin(otherHunks, own) && shiftsLines(ownHunks, old))
   );
-
-/** Counts duplicate names among the top-level `name: value` and `name = value` lines. */
-function repeatsIn(text: string): number {
-  const names = text.match(/^[\w.-]+(?= *[:=])/gm) ?? [];
-  return names.length - new Set(names).size;
 }
 
-const textOf = (lines: readonly string[]): string | undefined => (lines.length === 0 ? undefined : lines.join('\n'));
+/** Whether a side has added, removed or moved lines, and not only changed their values. */
+function shiftsLines(hunks: readonly Hunk[], old: Lines): boolean {
+  const isInPlace = ({ removed, added }: Hunk) =>
+    removed.length === added.length && removed.every(({ start }, at) => start === added[at]?.start);
+  // If sections have the same fields, a shift can look like new values for their unique lines, such as `name = web`.
+  const inOld = countsOf(old, 'id');
+  const uniqueIds = new Set(hunks.flatMap(({ removed }) => idsOf(removed.filter((line) => inOld(line) === 1))));
+  return !hunks.every(isInPlace) || hunks.some(({ added }) => added.some(({ id }) => uniqueIds.has(id)));
+}
+
+/** Whether the result sets a name more often than either side does. */
+function repeatsField(result: Lines, own: Lines, other: Lines): boolean {
+  const [inResult, inOwn, inOther] = [countsOf(result, 'field'), countsOf(own, 'field'), countsOf(other, 'field')];
+  const isNamed = ({ id, field, text }: Line) => field !== id || text.startsWith('[');
+  return result.some((line) => isNamed(line) && inResult(line) > Math.max(inOwn(line), inOther(line)));
+}
+
+/** Whether the result has a line that one side has removed, because the other side has moved it. */
+function revivesLine(result: Lines, old: Lines, sides: readonly Lines[]): boolean {
+  const [inOld, inSides] = [countsOf(old, 'id'), sides.map((side) => countsOf(side, 'id'))];
+  return result.some((line) => hasText(line) && inOld(line) > 0 && inSides.some((inSide) => inSide(line) === 0));
+}
+
+/** Returns a function that counts the lines that are like a given one. */
+function countsOf(lines: Lines, like: 'id' | 'field'): (line: Line) => number {
+  const counts = new Map<string, number>();
+  for (const line of lines) counts.set(line[like], (counts.get(line[like]) ?? 0) + 1);
+  return (line) => counts.get(line[like]) ?? 0;
+}
+
+const hasText = (line: Line): boolean => !isBlank(line);
+const idsOf = (lines: Lines): string[] => lines.map(({ id }) => id);
+const textOf = (lines: Lines): string | undefined =>
+  lines.length === 0 ? undefined : lines.map(({ text }) => text).join('\n');

@@ -1,5 +1,6 @@
 /** Compares two texts line by line. */
-import { diffArrays } from 'diff';
+// The package's index would add all its other diffs to the first load.
+import { diffArrays } from 'diff/lib/diff/array.js';
 import type { ValueChange } from './changes';
 
 /** A diff takes quadratic time in the number of changed lines. Beyond this many, all lines count as replaced. */

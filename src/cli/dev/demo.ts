@@ -31,6 +31,8 @@ const configuration = {
 };
 /** Orders overwrite each other, so that the number of keys stays small. */
 const orderKeyCount = 50;
+/** Long enough for a person to find the holder in the dashboard, read the dialog and release the lock. */
+const lockHeldMs = 30_000;
 const retryMs = 1000;
 const identifyTimeoutMs = 10_000;
 
@@ -98,14 +100,14 @@ export class Demo {
   }
 
   async #holdLock(worker: number): Promise<void> {
-    await using _lock = await this.#etcd.lock('locks/billing', { signal: this.#stopping.signal });
+    await using lock = await this.#etcd.lock('locks/billing', { signal: this.#stopping.signal });
     await this.#etcd.put('jobs/billing', JSON.stringify({ worker, startedAt: new Date() }));
-    await this.#sleep(4000);
+    await this.#sleep(lockHeldMs, lock.signal);
   }
 
   #lead(): Promise<void> {
-    return whileLeading(this.#etcd, 'elections/scheduler', { signal: this.#stopping.signal }, () =>
-      this.#sleep(30_000),
+    return whileLeading(this.#etcd, 'elections/scheduler', { signal: this.#stopping.signal }, (_, lost) =>
+      this.#sleep(30_000, lost),
     );
   }
 
@@ -142,8 +144,9 @@ export class Demo {
     while (!this.#stopping.signal.aborted) await activity().catch(() => this.#sleep(retryMs));
   }
 
-  /** Sleeps for `ms`, or until the demo stops. */
-  #sleep(ms: number): Promise<void> {
-    return setTimeout(ms, undefined, { signal: this.#stopping.signal }).catch(() => {});
+  /** Sleeps for `ms`, or until the demo stops or `lost` aborts. */
+  #sleep(ms: number, lost?: AbortSignal): Promise<void> {
+    const signal = lost === undefined ? this.#stopping.signal : AbortSignal.any([this.#stopping.signal, lost]);
+    return setTimeout(ms, undefined, { signal }).catch(() => {});
   }
 }

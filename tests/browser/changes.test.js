@@ -1,47 +1,12 @@
 // Proves: a change in the dashboard does what its dialog said, for somebody who types and reads while the demo's traffic
 // flows. `SHOTS=DIR` leaves pictures of the dialogs in both themes, also at a phone's width.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { after, test } from 'node:test';
-import { closePage, openBrowser, openPage, read, type } from '../harness/browser.js';
-import { clientOf, startCluster } from './dashboard/cluster.js';
-import { base64, picture } from './dashboard/visitor.js';
+import { readFile } from 'node:fs/promises';
+import { read, type } from '../harness/browser.js';
+import { startDemo } from './dashboard/demo-page.js';
+import { base64 } from './dashboard/visitor.js';
 
-const demo = await startCluster(1, ['--demo']);
-const client = await clientOf(demo.url);
-const browser = await openBrowser();
-after(() => browser.close().then(demo.stop));
-
-/** Runs a test on a page of its own. */
-function onPage(name, use) {
-  test(name, async (t) => {
-    const { page, faults } = await openPage(browser, `${demo.url}/ui/`);
-    t.after(() => closePage(page));
-    const dialog = page.getByRole('dialog');
-    const button = (label, within = page) => within.getByRole('button', { name: label, exact: true });
-    await use({
-      page,
-      dialog,
-      button,
-      editor: page.getByRole('textbox', { name: 'Value' }),
-      open: (id, key = '') => page.goto(`${demo.url}/ui/#/${id}${key && `/${encodeURIComponent(key)}`}`),
-      press: (label, within) => button(label, within).click(),
-      sees: (text) => page.getByText(text).first().waitFor(),
-      listed: () => dialog.getByRole('listitem').allTextContents(),
-      look: (shot) => look(page, shot),
-    });
-    deepEqual(faults, []);
-  });
-}
-
-async function look(page, name) {
-  const usual = page.viewportSize();
-  await picture(page, process.env.SHOTS, name);
-  await page.setViewportSize({ width: 390, height: 844 });
-  await page.waitForFunction(() => document.documentElement.scrollWidth === 390);
-  await page.evaluate(() => document.querySelector('.value')?.scrollIntoView());
-  await picture(page, process.env.SHOTS, `${name}-phone`);
-  await page.setViewportSize(usual);
-}
+const { client, onPage } = await startDemo();
 
 const grant = async (TTL = 600) => (await client.ask('lease/grant', { TTL })).ID;
 const putLeased = (key, value, lease) => client.ask('kv/put', { key: base64(key), value: base64(value), lease });
@@ -388,7 +353,7 @@ onPage('a deletion spares locks, and is not offered again after a conflict', asy
 });
 
 onPage('a copy names the key that loses its lease, and an export of empty values comes back', async (given) => {
-  const { dialog, open, press, sees, listed } = given;
+  const { page, dialog, open, press, sees, listed, look } = given;
   await client.put('c/src', 'x');
   await putLeased('c/dst', 'y', await grant());
   await open('keys', 'c/src');
@@ -400,12 +365,89 @@ onPage('a copy names the key that loses its lease, and an export of empty values
   await press('Preview');
   await sees('Keys that lose their lease, and no longer expire: 1.');
   equal((await listed())[0], 'overwrites c/dst, and removes its lease');
+  await look('copy-over-lease');
   await press('Cancel');
+  await putAll(['empty/a', 'empty/b']);
+  await press('Export…');
+  await type(dialog.getByLabel('Key prefix'), 'empty/');
+  const [download] = await Promise.all([page.waitForEvent('download'), press('Export')]);
+  const buffer = await readFile(await download.path());
+  await press('Close');
+  await client.ask('kv/deleterange', rangeOf('empty'));
   await press('Import…');
-  await dialog.getByLabel('File').setInputFiles(fileOf([{ key: 'c/empty', value: '' }]));
+  await dialog.getByLabel('File').setInputFiles({ ...fileOf([]), buffer });
   await press('Preview');
+  await sees('Nothing is overwritten.');
+  await look('import-empty');
   await press('Import');
-  await sees('Imported 1 of 1 keys.');
+  await sees('Imported 2 of 2 keys.');
+  deepEqual([await client.get('empty/a'), await client.get('empty/b')], ['', '']);
+});
+
+onPage('the open key follows its rename', async ({ page, dialog, open, press, sees }) => {
+  await client.put('before/a', 'carried');
+  await open('keys', 'before/a');
+  for (const [scope, from, to, shown] of [
+    ['key', 'before/a', 'before/b', 'before/b'],
+    ['prefix', 'before/', 'later/', 'later/b'],
+  ]) {
+    await press('Copy or rename…');
+    await dialog.getByLabel('Action').selectOption('move');
+    await dialog.getByLabel('Scope').selectOption(scope);
+    await type(dialog.getByLabel('Source'), from);
+    await type(dialog.getByLabel('Destination'), to);
+    await press('Preview');
+    await press('Rename');
+    await sees('Keys done: 1.');
+    await read();
+    await press('Close');
+    await page.getByRole('heading', { name: shown }).waitFor();
+    equal(await page.locator('.text').textContent(), 'carried');
+  }
+});
+
+onPage('a partial copy says what it did, and names the key that it skipped', async (given) => {
+  const { dialog, button, open, press, sees, look } = given;
+  await putAll(numbered('part', 200));
+  await open('keys');
+  await press('Copy or rename…');
+  await type(dialog.getByLabel('Source'), 'part/');
+  await type(dialog.getByLabel('Destination'), 'partial/');
+  await press('Preview');
+  await sees('Keys: 200');
+  await client.put('partial/1150', 'theirs');
+  await button('Copy', dialog).last().click();
+  await sees(/^Only partly done\. Keys done: 199 of 200\. Skipped, because other clients .*: part\/1150\.$/);
+  equal(await dialog.getByText('The request failed').count(), 0);
+  await look('partial-copy');
+  equal(await client.get('partial/1150'), 'theirs');
+});
+
+onPage('a failed save looks like an error, and a huge TTL gets its limit', async (given) => {
+  const { page, dialog, editor, open, press, sees, look } = given;
+  await client.put('refused', 'a');
+  await open('keys', 'refused');
+  await press('Edit');
+  await type(editor, 'b');
+  const denied = { status: 403, json: { code: 7, message: 'etcdserver: permission denied' } };
+  await page.route('**/v3/kv/txn', (route) => route.fulfill(denied), { times: 1 });
+  await press('Save');
+  await page.locator('.editor .bad', { hasText: 'The request failed. etcdserver: permission denied' }).waitFor();
+  await look('failed-save');
+  await press('Cancel');
+  for (const seconds of ['9000000001', '9'.repeat(30)]) {
+    await press('TTL…');
+    await type(dialog.getByLabel('Seconds from now'), seconds);
+    await press('Set TTL');
+    await sees('A TTL can be at most 9,000,000,000 seconds.');
+    await look('huge-ttl');
+    await press('Cancel');
+  }
+  await press('TTL…');
+  await type(dialog.getByLabel('Seconds from now'), '9000000000');
+  await press('Set TTL');
+  await sees('expires in');
+  await client.ask('lease/revoke', { ID: await leaseOf('refused') });
 });
 
 onPage('an import, a copy and a save invalidate the index of a collection', async (given) => {
@@ -588,18 +630,76 @@ onPage('Revoke stops if a key is attached while it asks', async ({ page, dialog,
   equal(await client.get('late'), undefined);
 });
 
-onPage("Release says when the demo's lock has changed hands", async ({ page, dialog, button, open, press, look }) => {
+const lockRow = (page, name) => page.getByRole('row').filter({ has: page.getByRole('rowheader', { name }) });
+const readingSeconds = 7;
+
+onPage("the demo's lock is released by somebody who reads the dialog", async (given) => {
+  const { page, dialog, open, press, look } = given;
+  const released = [];
+  page.on('request', (request) => {
+    if (request.url().endsWith('lease/revoke')) released.push(BigInt(request.postDataJSON().ID).toString(16));
+  });
   await open('leases');
-  const row = page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'locks/billing' }) });
-  await press('Release…', row);
-  await dialog.getByRole('status').waitFor();
-  const key = `locks/billing/${/revoke (\w+)/.exec(await dialog.locator('.command code').textContent())[1]}`;
-  while ((await client.get(key)) !== undefined) await read(0.1);
-  // The list may already have been out of date when the dialog opened.
-  if (await button('Revoke lease').isVisible()) await press('Revoke lease');
-  await dialog.getByText('no longer holds this lock.').waitFor();
-  equal(await button('Revoke lease').count(), 0);
+  await lockRow(page, 'locks/billing').waitFor();
+  await page
+    .getByText(/^read \d+ s ago$/)
+    .nth(1)
+    .waitFor();
+  await look('lock-list');
+  await press('Release…', lockRow(page, 'locks/billing'));
+  const stopped = dialog.getByText('Nothing was done');
+  const readAndConfirm = async () => {
+    await read(readingSeconds);
+    const [, named] = /revoke (\w+)/.exec(await dialog.locator('.command code').textContent());
+    match(await dialog.locator('.review p').textContent(), new RegExp(`Held by ${named}`));
+    await press('Revoke lease');
+    await read();
+    await stopped.or(page.locator('body:not(:has(dialog))')).waitFor();
+    return named;
+  };
+  let named = await readAndConfirm();
+  // The holder may have finished meanwhile. Its successor has then only just begun.
+  if (await stopped.isVisible()) named = await readAndConfirm();
+  deepEqual([released, await dialog.count(), await client.get(`locks/billing/${named}`)], [[named], 0, undefined]);
+  // The worker notices its loss, and waits for the lock again.
+  await read(4);
+  equal(await countIn('locks/billing'), 3);
+});
+
+onPage('Release offers the present holder, but takes none that it has not named', async (given) => {
+  const { page, dialog, button, open, press, sees, look } = given;
+  const keys = {};
+  for (const name of ['ada', 'bob', 'eve', 'ida']) {
+    const lease = await grant();
+    keys[name] = `relay/${BigInt(lease).toString(16)}`;
+    await putLeased(keys[name], name, lease);
+  }
+  await open('leases');
+  await press('Release…', lockRow(page, 'relay'));
+  await sees('Held by ada');
+  for (const [former, next] of [
+    ['ada', 'bob'],
+    ['bob', 'eve'],
+  ]) {
+    await client.remove(keys[former]);
+    await read(4);
+    await press('Revoke lease');
+    await sees(`ada no longer holds this lock. Held by ${next}`);
+    await sees('Nothing was done');
+    match(await dialog.locator('.command code').textContent(), new RegExp(`revoke ${keys[next].slice(6)}$`));
+    equal(await client.get(keys[next]), next);
+  }
   await look('release');
+  await press('Revoke lease');
+  await dialog.waitFor({ state: 'detached' });
+  deepEqual([await client.get(keys.eve), await client.get(keys.ida)], [undefined, 'ida']);
+  await lockRow(page, 'relay').locator('b', { hasText: 'ida' }).waitFor();
+  await press('Release…', lockRow(page, 'relay'));
+  await sees('Held by ida');
+  await client.remove(keys.ida);
+  await press('Revoke lease');
+  await sees('ida no longer holds this lock.');
+  equal(await button('Revoke lease').count(), 0);
 });
 
 onPage('Release spares a former holder that waits again with the same lease', async ({ page, open, press, sees }) => {
@@ -607,7 +707,7 @@ onPage('Release spares a former holder that waits again with the same lease', as
   const key = `again/${BigInt(lease).toString(16)}`;
   await putLeased(key, 'first', lease);
   await open('leases');
-  await press('Release…', page.getByRole('row').filter({ has: page.getByRole('rowheader', { name: 'again' }) }));
+  await press('Release…', lockRow(page, 'again'));
   await sees('Attached keys that will be deleted: 1.');
   await client.remove(key);
   await putLeased(key, 'first', lease);

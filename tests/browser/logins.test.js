@@ -30,6 +30,8 @@ async function start(t, hash) {
 
 const readWrite = (key, end) => ({ permType: 'READWRITE', key: base64(key), range_end: base64(end) });
 const loginForm = (page) => page.getByRole('dialog', { name: 'Log in' });
+/** Leaves the form's next question, whether authentication is still on, without a response. It then asks no more. */
+const holdPolls = (page) => new Promise((held) => page.route('**/quorate/cluster?*', () => held(), { times: 1 }));
 const go = (page, name) => page.getByRole('navigation').getByRole('link', { name }).click();
 
 test("a logout or another user's login ends the login of every tab, even of one that was away", async (t) => {
@@ -78,7 +80,8 @@ test('a new permission keeps a draft, and a lost one clears every tab', async (t
   await second.locator('.text', { hasText: 'ordinary' }).waitFor();
   await page.getByRole('button', { name: 'Edit' }).click();
   const editor = page.getByRole('textbox', { name: 'Value' });
-  await type(editor, 'ordinary draft');
+  await editor.press('End');
+  await page.keyboard.type(' draft');
   await root.ask('auth/role/grant', { name: 'app', perm: readWrite('more/', 'more0') });
   await root.ask('auth/user/revoke', { name: 'bob', role: 'app' });
   await read(2.5);
@@ -88,7 +91,57 @@ test('a new permission keeps a draft, and a lost one clears every tab', async (t
     await tab.getByText('You have lost a permission').waitFor();
     doesNotMatch(await tab.content(), /ordinary/);
   }
+  await page.getByText('You do not have permission to read this.').waitFor();
+  equal(await page.getByRole('textbox', { name: 'What you had typed' }).inputValue(), 'draft');
+  doesNotMatch(await page.evaluate('JSON.stringify([sessionStorage, localStorage])'), /ordinary|draft/);
   await picture(page, 'lost-permission');
+  await page.getByRole('button', { name: 'Discard' }).click();
+  await page.getByText('What you had typed').waitFor({ state: 'detached' });
+});
+
+test('the loss of another permission keeps the drafts, and a logout ends them', async (t) => {
+  const { page, open, enable } = await start(t, 'keys/secret%2Fx');
+  await open.ask('auth/role/grant', { name: 'app', perm: readWrite('secret/', 'secret0') });
+  await open.put('app/x', 'a\nb\nc');
+  const root = await enable();
+  await logIn(page, 'ada');
+  await page.locator('.text', { hasText: 'classified' }).waitFor();
+  const editor = page.getByRole('textbox', { name: 'Value' });
+  await page.getByRole('button', { name: 'New key…' }).click();
+  await type(page.getByLabel('New key'), 'app/new');
+  await type(editor, 'unborn');
+  await page.goto(page.url().replace(/#.*/, '#/keys/app%2Fx'));
+  await page.getByRole('button', { name: 'Edit' }).click();
+  await type(editor, 'mine\nb\nc');
+  await root.put('app/x', 'a\nb\ntheirs');
+  await root.ask('auth/role/revoke', { role: 'app', key: base64('secret/'), range_end: base64('secret0') });
+  await page.getByText('You have lost a permission').waitFor();
+  equal(await editor.inputValue(), 'mine\nb\nc');
+  await page.getByRole('button', { name: 'Save' }).click();
+  await page.getByRole('button', { name: /^Overwrite/ }).click();
+  await editor.waitFor({ state: 'detached' });
+  equal(await root.get('app/x'), 'mine\nb\ntheirs');
+  await page.getByRole('link', { name: 'app/new' }).click();
+  equal(await editor.inputValue(), 'unborn');
+  await page.getByRole('button', { name: 'Log out' }).click();
+  await loginForm(page).waitFor();
+  await logIn(page, 'ada');
+  equal(await editor.inputValue(), '');
+});
+
+test("a deleted user's page and dialog are cleared", async (t) => {
+  const { page, enable } = await start(t, 'keys/app%2Fx');
+  const root = await enable();
+  await root.put('app/listed', '');
+  await logIn(page, 'ada');
+  await page.locator('.text', { hasText: 'ordinary' }).waitFor();
+  await page.getByRole('button', { name: 'Delete folder…' }).click();
+  await type(page.getByLabel('Folder', { exact: true }), 'app/');
+  await page.getByRole('button', { name: 'Preview' }).click();
+  await page.getByText('Keys to delete: 2.').waitFor();
+  await root.ask('auth/user/delete', { name: 'ada' });
+  await loginForm(page).waitFor();
+  doesNotMatch(await page.content(), /ordinary|listed|2 keys/);
 });
 
 test('a tab becomes read-only when its member restarts without --ui=on', async (t) => {
@@ -153,10 +206,27 @@ test('a job that a logout interrupts leaves a notice', async (t) => {
   equal(await second.getByText('has interrupted a job').count(), 0);
 });
 
-test('the login form lets the user in once authentication is off', async (t) => {
+test('the login form leaves once authentication is off', async (t) => {
+  const { page, open, enable } = await start(t, 'keys');
+  const root = await enable();
+  await loginForm(page).waitFor();
+  await root.ask('auth/disable', {});
+  await page.getByRole('treeitem', { name: 'secret/' }).waitFor();
+  await open.ask('auth/enable', {});
+  await logIn(page, 'ada');
+  const again = await clientOf(new URL(page.url()).origin, 'root');
+  await again.ask('auth/user/changepw', { name: 'ada', password: 'other' });
+  await page.getByText('Your session has expired.').waitFor();
+  await again.ask('auth/disable', {});
+  await page.getByRole('treeitem', { name: 'secret/' }).waitFor();
+  equal(await page.getByRole('button', { name: 'Log out' }).count(), 0);
+});
+
+test('a login lets the user in if authentication has just been turned off', async (t) => {
   const { page, enable } = await start(t, 'keys');
   const root = await enable();
   await loginForm(page).waitFor();
+  await holdPolls(page);
   await root.ask('auth/disable', {});
   await logIn(page, 'ada');
   await page.getByRole('treeitem', { name: 'secret/' }).waitFor();
@@ -166,6 +236,7 @@ test('a login works after a start that the tab has waited for', async (t) => {
   const { page, enable } = await start(t, 'keys');
   await enable();
   await loginForm(page).waitFor();
+  await holdPolls(page);
   const starting = { json: { canChange: true, startup: { waitsFor: 'election' } } };
   await page.route('**/settings.json', (route) => route.fulfill(starting), { times: 1 });
   await page.route('**/authenticate', (route) => route.abort(), { times: 1 });

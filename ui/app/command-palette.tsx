@@ -5,7 +5,7 @@ import { Dialog } from '../components/dialog';
 import { updateFilter } from '../keys/filter';
 import { pages } from './pages';
 import { areShortcutsOn, changeTheme, toggleShortcuts } from './preferences';
-import { navigate } from './route';
+import { returnTo } from './route';
 import { t } from './texts';
 
 export const overlay = signal<'find' | 'shortcuts' | undefined>(undefined);
@@ -27,14 +27,14 @@ interface PaletteItem {
 function itemsFor(text: string): readonly PaletteItem[] {
   const wanted = text.toLowerCase();
   const actions: readonly PaletteItem[] = [
-    ...pages.map(({ id, letter, name }) => ({ name: name(), about: `g ${letter}`, run: () => navigate(id) })),
+    ...pages.map(({ id, letter, name }) => ({ name: name(), about: `g ${letter}`, run: () => returnTo(id) })),
     { name: t('Toggle theme'), about: 'Shift D', run: changeTheme },
   ];
   const matching = actions.filter(({ name }) => name.toLowerCase().includes(wanted));
   if (text === '') return matching;
   const search = () => {
     updateFilter({ mode: 'begins', text });
-    navigate('keys');
+    returnTo('keys');
   };
   return [...matching, { name: text, about: t('keys with this prefix'), run: search }];
 }

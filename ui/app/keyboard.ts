@@ -2,7 +2,7 @@
 import { overlay } from './command-palette';
 import { pages } from './pages';
 import { areShortcutsOn, changeTheme } from './preferences';
-import { navigate } from './route';
+import { returnTo } from './route';
 
 /** The timeout for the second key of a `g` shortcut. */
 const letterMs = 1500;
@@ -25,7 +25,7 @@ export function onKeyDown(event: KeyboardEvent): void {
   )
     return;
   const page = pages.find(({ letter }) => letter === event.key);
-  if (page !== undefined && event.timeStamp - goingSinceMs < letterMs) navigate(page.id);
+  if (page !== undefined && event.timeStamp - goingSinceMs < letterMs) returnTo(page.id);
   else if (event.key === '?') overlay.value = 'shortcuts';
   else if (event.key === 'D') changeTheme();
   else if (event.key === '/') {

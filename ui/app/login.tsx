@@ -1,12 +1,27 @@
 /** The login form. The dashboard then has the permissions of that etcd user. */
-import { logIn } from '../api/api';
+import type { Cluster } from '../../src/http/ui-api/views';
+import { fetchJson, logIn } from '../api/api';
+import { endPauses } from '../api/pause';
+import { usePolled } from '../api/polled';
 import { Dialog } from '../components/dialog';
 import { useSubmission } from '../components/submission';
 import { InterruptedJob } from './notices';
-import { logOut, mustLogIn, token, user, wantsLogin } from './session';
+import { checkAccess, logOut, mustLogIn, token, user, wantsLogin } from './session';
 import { t } from './texts';
 
+/** Nothing else polls while a login is required. */
+async function leaveIfAuthIsOff(): Promise<void> {
+  if (!mustLogIn.value) return;
+  const { access } = await fetchJson<Cluster>('quorate/cluster?seconds=0&minutes=0');
+  if (access.login !== 'none') return;
+  if (token.value !== '') return logOut();
+  checkAccess(access);
+  mustLogIn.value = false;
+  endPauses();
+}
+
 export function Login() {
+  usePolled(leaveIfAuthIsOff);
   const { refusal, isSending, submit } = useSubmission((form) =>
     logIn(String(form.get('name')), String(form.get('password'))),
   );

@@ -1,6 +1,6 @@
 import type { Access } from '../../src/http/ui-api/views';
 
-type Rights = Pick<Access, 'user' | 'isRoot' | 'readable'>;
+export type Rights = Pick<Access, 'user' | 'isRoot' | 'readable'>;
 
 /** Whether something that was loaded or typed with `before` must not be shown with `after`. */
 export function losesAccess(before: Rights, after: Rights): boolean {
@@ -14,6 +14,10 @@ export function losesAccess(before: Rights, after: Rights): boolean {
     return (kept[at]?.start ?? noEnd) > start;
   });
 }
+
+/** `key` has one character for each byte. */
+export const mayRead = (rights: Rights, key: string): boolean =>
+  decoded(rights).some(({ start, end }) => start <= key && key < end);
 
 /** Sorts after every string of bytes. */
 const noEnd = '\u0100';

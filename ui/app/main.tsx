@@ -4,8 +4,9 @@ import { options, render } from 'preact';
 import 'uplot/dist/uPlot.min.css';
 import '../style/index.css';
 import { visibleText } from '../../src/base/text/visible-text';
-import { cluster, connectionLoss, isPaused, startPolling } from '../api/cluster';
+import { connectionLoss, isPaused, startPolling } from '../api/cluster';
 import { ConfirmationDialog } from '../components/confirmation';
+import { keepDraftsAcrossLostPermission } from '../keys/draft-handover';
 import { status } from '../live/facts';
 import { Overlay } from './command-palette';
 import { keepFocus } from './focus';
@@ -20,9 +21,18 @@ import { loadTranslations, t } from './texts';
 import { IfAvailable } from './unavailable';
 
 function App() {
-  // Keep the page mounted behind the login form, so that an expired login does not discard unsaved text.
-  const isAsked = mustLogIn.value || wantsLogin.value;
-  if (isAsked && cluster.value === undefined) return <Login />;
+  return (
+    <>
+      {/* The user may have been deleted, which looks like an expiry. A page keeps its state while it is not shown. */}
+      {!mustLogIn.value && <Frame />}
+      <Overlay />
+      <ConfirmationDialog />
+      {(mustLogIn.value || wantsLogin.value) && <Login />}
+    </>
+  );
+}
+
+function Frame() {
   const page = pages.find(({ id }) => id === route.value.page) ?? pages[0];
   return (
     <>
@@ -40,9 +50,6 @@ function App() {
           </IfAvailable>
         )}
       </main>
-      <Overlay />
-      <ConfirmationDialog />
-      {isAsked && <Login />}
     </>
   );
 }
@@ -52,6 +59,7 @@ effect(() => {
 });
 addEventListener('keydown', onKeyDown);
 keepFocus();
+keepDraftsAcrossLostPermission();
 escapeRenderedText();
 void loadTranslations().then(() => render(<App />, document.body));
 void startPolling();

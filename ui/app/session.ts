@@ -2,11 +2,12 @@
  * The current login. The token is only ever sent in the headers of the dashboard's own requests.
  *
  * Invariant: all that a tab holds was loaded with permissions that its user still has. A logout, another user's login
- * or a lost permission reloads the tab, so no page needs to clear its own state.
+ * or a lost permission reloads the tab, so no page needs to clear its own state. A page therefore keeps what its user
+ * has typed, chosen or collected in signals of its module, which outlast the page and end with the login.
  */
 import { signal } from '@preact/signals';
 import type { Access } from '../../src/http/ui-api/views';
-import { losesAccess } from './lost-access';
+import { losesAccess, type Rights } from './lost-access';
 import { stored, storedSignal } from './storage';
 
 // The token is stored per tab, and is discarded when the tab closes.
@@ -34,8 +35,16 @@ let isReloading = false;
 // order in which they were added, so `main.tsx` imports this module first.
 addEventListener('beforeunload', (event) => isReloading && event.stopImmediatePropagation());
 
-function reload(): void {
+/** What a tab takes through the reload after a lost permission. It is stored only while the tab reloads. */
+interface Handover {
+  readonly rights: Rights;
+  readonly drafts: unknown;
+}
+const handover = storedSignal(() => sessionStorage, 'quorate.handover');
+
+function reload(kept?: Handover): void {
   isReloading = true;
+  handover.value = kept === undefined ? '' : JSON.stringify(kept);
   if (job.isRunning) interruptedJob.value = 'yes';
   document.body.style.display = 'none';
   location.reload();
@@ -61,7 +70,9 @@ function dropEndedLogin(): boolean {
   user.value = '';
   return true;
 }
-dropEndedLogin();
+const received: Handover | undefined =
+  dropEndedLogin() || handover.value === '' ? undefined : JSON.parse(handover.value);
+handover.value = '';
 for (const event of ['storage', 'pageshow', 'visibilitychange'])
   addEventListener(event, () => dropEndedLogin() && reload());
 
@@ -81,15 +92,25 @@ export function logOut(): void {
 }
 
 /** The permissions with which this tab may have loaded data. */
-let held: Access | undefined;
+let held: Rights | undefined = received?.rights;
+
+let draftsFor: (rights: Rights) => unknown = () => undefined;
+
+/** Sets what survives a lost permission, and returns what has survived the last one. It must be plain JSON. */
+export function keepAcrossLostPermission<Kept>(select: (rights: Rights) => Kept): Kept | undefined {
+  draftsFor = select;
+  return received?.drafts as Kept | undefined;
+}
 
 /** Reloads the tab if it may hold data that `access` does not cover. */
 export function checkAccess(access: Access): void {
+  if (isReloading) return;
   // A login without a quorum opens no page with data, so a draft can wait for the same user's next login.
   if (access.login === 'local' && access.user === held?.user) return;
   if (held !== undefined && losesAccess(held, access)) {
-    reloadCause.value = held.user === access.user ? 'permissions' : '';
-    reload();
+    const isSameUser = held.user === access.user;
+    reloadCause.value = isSameUser ? 'permissions' : '';
+    reload(isSameUser ? { rights: access, drafts: draftsFor(access) } : undefined);
   }
   held = access;
 }

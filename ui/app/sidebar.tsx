@@ -7,7 +7,7 @@ import { overlay } from './command-palette';
 import { Logo } from './logo';
 import { pages } from './pages';
 import { changeTheme } from './preferences';
-import { linkTo, route } from './route';
+import { linkTo, returnTo, route } from './route';
 import { askForLogin, logOut, token } from './session';
 import { language, loadTranslations, t } from './texts';
 
@@ -15,6 +15,13 @@ import { language, loadTranslations, t } from './texts';
 function centerCurrent(nav: HTMLElement | null): void {
   const [bar, link] = [nav, nav?.querySelector('[aria-current]')].map((each) => each?.getBoundingClientRect());
   if (bar && link) nav?.scrollBy(link.x + link.width / 2 - (bar.x + bar.width / 2), 0);
+}
+
+/** In this tab, a link opens its page as it was left. Another tab starts afresh. */
+function follow(event: MouseEvent, page: string): void {
+  if (event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+  event.preventDefault();
+  returnTo(page);
 }
 
 export function Sidebar() {
@@ -46,7 +53,12 @@ export function Sidebar() {
       </button>
       <nav ref={nav} aria-label={t('Pages')}>
         {pages.map(({ id, name, count }) => (
-          <a key={id} href={linkTo(id)} aria-current={route.value.page === id ? 'page' : undefined}>
+          <a
+            key={id}
+            href={linkTo(id)}
+            onClick={(event) => follow(event, id)}
+            aria-current={route.value.page === id ? 'page' : undefined}
+          >
             {name()} <span>{count?.()}</span>
           </a>
         ))}

@@ -34,6 +34,7 @@ export const commonTexts = {
   'time unknown': '时间未知',
   'user unknown': '用户未知',
   'lease ended': '租约已结束',
+  'read {time} ago': '{time}前读取',
   '{time} ago': '{time}前',
   'Leases and locks': '租约和锁',
   'and {n} more': '等另外 {n} 个',

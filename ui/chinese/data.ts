@@ -239,6 +239,7 @@ export const dataTexts = {
   'The keys of this lease are deleted, and its owner can no longer renew it.':
     '此租约的键将被删除，其持有者无法再续期。',
   '{who} no longer holds this lock.': '{who} 已不再持有此锁。',
+  'Held by {who}.': '持有者是 {who}。',
   'This lease has already ended.': '此租约已经结束。',
   'Keys to create, unless they exist: {n}.': '将创建的键（已存在的除外）：{n}。',
   'Keys to create: {n}.': '将创建的键：{n}。',
@@ -249,8 +250,21 @@ export const dataTexts = {
   'This does not fit one transaction. Nothing was changed. Use the command instead.':
     '一个事务放不下。没有任何改动。请改用命令。',
   'Other clients are changing these keys. Nothing was changed.': '其他客户端正在修改这些键。没有任何改动。',
-  'Keys left, because other clients created or changed them, or they are too large: {n}.':
-    '还剩 {n} 个键，因为其他客户端修改了它们，或它们太大。',
+  'Only partly done.': '只完成了一部分。',
+  'Keys left, because other clients kept changing them: {n}.': '还剩 {n} 个键，因为其他客户端在不断修改它们。',
+  'Skipped, because other clients created or changed them or their destinations: {names}.':
+    '已跳过，因为其他客户端创建或修改了这些键或其目标：{names}。',
+  'Skipped, because they or their destinations now belong to a lock: {names}.':
+    '已跳过，因为这些键或其目标现在属于某个锁：{names}。',
+  'Skipped, because they or their destinations now have a lease: {names}.':
+    '已跳过，因为这些键或其目标现在带有租约：{names}。',
+  'Skipped, because they are too large: {names}.': '已跳过，因为这些键太大：{names}。',
+  'A TTL can be at most {max} seconds.': 'TTL 最多为 {max} 秒。',
+  'Continue editing': '继续编辑',
+  'Unsaved:': '未保存：',
+  'What you had typed, without the stored text:': '你输入的内容（不含已存储的文本）：',
+  Discard: '丢弃',
+  'Connecting. Newer changes may be missing.': '正在连接，可能缺少较新的变更。',
   'this key': '这个键',
   'all keys with this prefix': '带此前缀的所有键',
   'Copy or rename keys': '复制或重命名键',

@@ -1,7 +1,7 @@
 /** The confirmation dialog for a change. It shows the consequences and the equivalent command. */
 import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { job } from '../app/session';
+import { job, mustLogIn } from '../app/session';
 import { t } from '../app/texts';
 import { type Action, type Effect, shownItems, useAction } from './action';
 import { Command } from './command';
@@ -75,8 +75,14 @@ function ConfirmationForm(confirmation: Confirmation) {
     };
   }, [isSending, review]);
   useListener('beforeunload', progress !== '', (event) => event.preventDefault());
+  // Under the login form, only the fields stay in the document, because they hold what the user has typed.
+  const isShown = !mustLogIn.value;
   return (
-    <Dialog name={title} closedBy={isSending ? 'none' : mayDiscard && !isOver ? 'any' : 'escape'} onClose={close}>
+    <Dialog
+      name={isShown ? title : ''}
+      closedBy={isSending ? 'none' : mayDiscard && !isOver ? 'any' : 'escape'}
+      onClose={close}
+    >
       <form
         class="inside"
         ref={form}
@@ -87,20 +93,22 @@ function ConfirmationForm(confirmation: Confirmation) {
           action.edited();
         }}
       >
-        <h2>{title}</h2>
-        <p data-danger={isDanger}>{consequence}</p>
+        <h2>{isShown && title}</h2>
+        <p data-danger={isDanger}>{isShown && consequence}</p>
         {fields.map((field) => (
           <FormField key={field.name} field={field} />
         ))}
-        <Command text={typeof command === 'string' ? command : command(filled)} />
-        {effect !== undefined && effect.text !== '' && <Affected effect={effect} isDanger={review?.isDanger} />}
-        {refusal !== '' && (
+        {isShown && <Command text={typeof command === 'string' ? command : command(filled)} />}
+        {isShown && effect !== undefined && effect.text !== '' && (
+          <Affected effect={effect} isDanger={review?.isDanger} />
+        )}
+        {isShown && refusal !== '' && (
           <p class="bad" role="alert">
             {t('The request failed.')} <code>{refusal}</code>
           </p>
         )}
-        {progress !== '' && <p class="quiet">{progress}</p>}
-        {status !== '' && <p role="status">{status}</p>}
+        {isShown && progress !== '' && <p class="quiet">{progress}</p>}
+        {isShown && status !== '' && <p role="status">{status}</p>}
         <div class="ends">
           {/* Focus the non-destructive button, unless the dialog has input fields. */}
           <button
@@ -117,7 +125,7 @@ function ConfirmationForm(confirmation: Confirmation) {
               class={(review?.isDanger ?? isDanger) ? 'danger' : 'main'}
               aria-disabled={isSending || action.isReading}
             >
-              {review?.label ?? label}
+              {isShown && (review?.label ?? label)}
             </button>
           )}
         </div>

@@ -11,6 +11,9 @@ import { KeyWriter, type WriteResult } from './key-writer';
 import { showNewest } from './open-key';
 import { isDeletion, type Version } from './store';
 
+/** The limit of etcd's API. */
+const ttlSecondsMax = 9_000_000_000;
+
 const requireNoLock = async (now: Version): Promise<void> => {
   if (now.lease === '0') return;
   const { locksAmong, requireNoLocks } = await import('./protected-keys');
@@ -70,6 +73,8 @@ export function ttlDialog(now: Version): Confirmation {
       await requireNoLock(now);
       const TTL = secondsIn(form);
       if (!/^[1-9]\d*$/.test(TTL)) throw new Error(t('{text} is not a number of seconds.', { text: `"${TTL}"` }));
+      if (Number(TTL) > ttlSecondsMax)
+        throw new Error(t('A TTL can be at most {max} seconds.', { max: whole(ttlSecondsMax) }));
       const { ID } = await fetchJson<{ ID: string }>('v3/lease/grant', { TTL });
       const done = await writer.attach(now, ID);
       if (!done.ok) await fetchJson('v3/lease/revoke', { ID });

@@ -2,6 +2,7 @@
  * Edits a value or creates a key. A save succeeds only if the key is still at the revision that was read. On a
  * conflict, the changes are merged if possible, and otherwise the user decides. Typed text is never lost.
  */
+import type { TargetedInputEvent } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { dropUnsentChanges } from '../api/api';
@@ -12,16 +13,15 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { whole } from '../components/format';
 import { useSubmission } from '../components/submission';
-import { type Draft, drafts, isUnresolved, mergedText, newKeyDraft } from './drafts';
-import { compact, faultOf, isJson } from './json';
+import { type Draft, discard, draftOf, drafts, isUnresolved, keepDraft, mergedText, newKeyDraft } from './drafts';
+import { faultOf, isJson } from './json';
 import { KeyWriter } from './key-writer';
 import { isHidden } from './kubernetes';
-import { asStored, editable, hasMixedLineEnds, indentedLike } from './layout';
-import { mergeLines } from './line-merge';
-import { type Merge, merged } from './merge';
+import { asStored, editable, hasMixedLineEnds } from './layout';
 import { MergeNotice } from './merge-notice';
 import { RevealButton } from './object';
 import type { Version } from './store';
+import { afterEdit, beforeRewrite, noTyping } from './typing';
 import { ValueText } from './value-text';
 
 export interface EditorProps {
@@ -36,11 +36,15 @@ export interface EditorProps {
 const storedText = (version: Version | undefined): string => (version && textOf(version.value)) ?? '';
 
 function firstDraft(id: string, newest: Version | undefined, folder: string): Draft {
-  const begun = drafts.get(id);
+  const begun = draftOf(id);
   const writer = begun?.writer ?? new KeyWriter();
-  if (newest !== undefined) return begun ?? { name: id, text: editable(storedText(newest)), version: newest, writer };
+  if (newest !== undefined)
+    return (
+      begun ?? { name: id, text: editable(storedText(newest)), typing: noTyping, source: id, version: newest, writer }
+    );
+  const { name = folder, text = '', typing = noTyping, source } = begun ?? {};
   // A draft of a new key must not reopen as an edit of the key that it once collided with.
-  return { name: begun?.name ?? folder, text: begun?.text ?? '', version: undefined, writer };
+  return { name, text, typing, source, version: undefined, writer };
 }
 
 export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {
@@ -48,15 +52,26 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
   const [draft, setDraft] = useState(() => firstDraft(id, newest, folder));
   const latest = useRef(draft);
   const update = (changed: Partial<Draft>) => {
-    latest.current = { ...latest.current, ...changed };
-    drafts.set(id, latest.current);
+    const { typing, text } = latest.current;
+    const rewritten = changed.text !== undefined && { typing: beforeRewrite(typing, text) };
+    latest.current = { ...latest.current, ...rewritten, ...changed };
+    keepDraft(id, latest.current);
     setDraft(latest.current);
+  };
+  const selected = useRef(0);
+  const onInput = ({ currentTarget, inputType = '' }: TargetedInputEvent<HTMLTextAreaElement>) => {
+    const { value: after, selectionEnd: caret } = currentTarget;
+    const { typing, text: before } = latest.current;
+    // An undo or a drop may bring back stored text.
+    const isTyped = !/^history|Drop$/.test(inputType);
+    const edit = { before, after, caret, selected: selected.current };
+    update({ text: after, merging: undefined, ...(isTyped && { typing: afterEdit(typing, edit) }) });
   };
   const isCanceled = useRef(false);
   const close = () => {
     isCanceled.current = true;
     dropUnsentChanges();
-    drafts.delete(id);
+    discard(drafts, id);
     onClose();
   };
   const { name, text, version, writer, merging, earlier, isPlain = false } = draft;
@@ -74,10 +89,11 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
     const key = version?.key ?? typedKey(name);
     const value = bytesOf(asStored(text, storedText(version)));
     const done = await writer.put(key, value, over);
+    const merger = done.ok ? undefined : await import('./value-merge').catch(() => undefined);
     // The key's draft may belong to another editor by now.
     if (isCanceled.current) return;
     // The user may have typed on while the request was under way, also after leaving the page and returning.
-    const typed = drafts.get(id)?.text ?? text;
+    const { text: typed, typing } = draftOf(id) ?? draft;
     if (done.ok) {
       const before = over === 0 ? undefined : (theirs ?? version);
       const saved = {
@@ -87,22 +103,33 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         version: (before?.version ?? 0) + 1,
         lease: before?.lease ?? '0',
       };
-      const rest = { name: shownKey(key), text: typed, version: saved, writer, isPlain };
-      drafts.delete(id);
+      const rest = { name: shownKey(key), text: typed, typing, source: shownKey(key), version: saved, writer, isPlain };
+      discard(drafts, id);
       // That text, and any that follows before this editor closes, is a change to the saved version.
-      if (typed !== text) drafts.set(rest.name, rest);
+      if (typed !== text) keepDraft(rest.name, rest);
       if (id === rest.name) {
         latest.current = rest;
         setDraft(rest);
       }
       return onSaved(key);
     }
-    const merge = version && done.theirs && mergeOf(version, typed, done.theirs);
-    if (merge === undefined) return update({ theirs: done.theirs ?? 'deleted', merging: undefined });
-    const fresh = { merge, typed, choices: new Map() };
+    latest.current = draftOf(id) ?? latest.current;
+    const other = done.theirs && textOf(done.theirs.value);
+    const merge = version && other !== undefined ? merger?.mergeOf(storedText(version), typed, other) : undefined;
+    if (version === undefined || merge === undefined)
+      return update({ theirs: done.theirs ?? 'deleted', merging: undefined });
+    const fresh = { merge, typed, base: version, choices: new Map() };
     // The text is now based on their version.
     update({ theirs: done.theirs, version: done.theirs, merging: fresh, text: mergedText(fresh) });
   });
+
+  // What blocks the next save comes before the failure of the last one.
+  const problem = [
+    isFull && t('Cannot save: the database is out of space.'),
+    mustChoose && t('Choose a side for each conflict first.'),
+    refusal !== '' && !isBlocked && `${t('The request failed.')} ${refusal}`,
+    fault !== undefined && `${t('Invalid JSON:')} ${fault}`,
+  ].find((each) => each !== false);
 
   return (
     <form class="editor" onSubmit={submit}>
@@ -145,7 +172,14 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
           <button
             type="button"
             hidden={isHidden(shownKey(theirs.key), theirs.value)}
-            onClick={() => update({ earlier: text, version: theirs, text: editable(storedText(theirs)) })}
+            onClick={() =>
+              update({
+                earlier: text,
+                version: theirs,
+                source: shownKey(theirs.key),
+                text: editable(storedText(theirs)),
+              })
+            }
           >
             {t('Edit their value')}
           </button>
@@ -174,7 +208,10 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         value={text}
         // A choice rewrites the text, so the conflicts are resolved before any more is typed.
         readOnly={mustChoose}
-        onInput={(event) => update({ text: event.currentTarget.value, merging: undefined })}
+        onBeforeInput={({ currentTarget: { selectionStart, selectionEnd } }) => {
+          selected.current = selectionEnd - selectionStart;
+        }}
+        onInput={onInput}
         onKeyDown={(event) => {
           if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.form?.requestSubmit();
         }}
@@ -184,12 +221,8 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
         <span class="quiet">{t('overwrites unconditionally')}</span>
       </div>
       <div class="under">
-        <span class={fault === undefined && !mustChoose ? 'quiet grow' : 'bad grow'} role="status">
-          {isFull
-            ? t('Cannot save: the database is out of space.')
-            : mustChoose
-              ? t('Choose a side for each conflict first.')
-              : refusal || (fault === undefined ? savedHow(over) : `${t('Invalid JSON:')} ${fault}`)}
+        <span class={problem === undefined ? 'quiet grow' : 'bad grow'} role="status">
+          {problem ?? savedHow(over)}
         </span>
         {wasJson && (isPlain || fault !== undefined) && (
           <label>
@@ -214,23 +247,6 @@ export function Editor({ version: newest, folder = '', onSaved, onClose }: Edito
       </div>
     </form>
   );
-}
-
-/** Merges both changes. Returns undefined if they cannot be merged. */
-function mergeOf(base: Version, mine: string, theirs: Version): Merge | undefined {
-  if (textOf(theirs.value) === undefined) return undefined;
-  const [before, other] = [editable(storedText(base)), editable(storedText(theirs))];
-  if (!isJson(before)) return mergeLines(before, mine, other);
-  const merge = merged(before, mine, other);
-  const lines = mergeLines(before, mine, other);
-  const text: Merge['text'] = (fromThem) => {
-    const [byField, byLine] = [merge?.text(fromThem) ?? '', lines?.text(new Set())];
-    // A merge of lines keeps their layout, so it is taken if it has the same content.
-    return byLine !== undefined && isJson(byLine) && compact(byLine) === compact(byField)
-      ? byLine
-      : indentedLike(byField, other);
-  };
-  return merge && { ...merge, text };
 }
 
 const putCommand = (key: string, over: number): string =>

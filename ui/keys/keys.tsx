@@ -1,13 +1,14 @@
 /** The keys page: the tree, the open key and its history. */
-import { useEffect, useState } from 'preact/hooks';
+import { signal } from '@preact/signals';
+import { useEffect } from 'preact/hooks';
 import { shownKey, typedKey } from '../api/bytes';
 import { canChange, isReadOnly } from '../api/can-change';
-import { navigate, route } from '../app/route';
+import { navigate, replaceRoute, route } from '../app/route';
 import { t } from '../app/texts';
 import { showConfirmation } from '../components/confirmation';
 import { hasQuorum } from '../live/facts';
 import { deleteFolderDialog } from './delete-folder';
-import { drafts, newKeyDraft } from './drafts';
+import { draftOf, newKeyDraft } from './drafts';
 import { Editor } from './editor';
 import { refresh, reveal } from './entries';
 import { exportDialog } from './export-dialog';
@@ -19,18 +20,31 @@ import { relocateDialog } from './relocate-dialog';
 import { RevisionSlider } from './revision-slider';
 import { Search } from './search';
 import { Tree } from './tree';
+import { newKeyOption, UnsavedLinks } from './unsaved';
 import { Value } from './value';
 
+/** The folder that was selected after the key `path`, which stays open. */
+const selection = signal<{ readonly path: string; readonly folder?: string } | undefined>(undefined);
+
+/** On a phone, the value lies below the tree. */
+function showValue(): void {
+  const [tree, value] = [document.querySelector('.left'), document.querySelector<HTMLElement>('.value')];
+  if (tree && value && value.getBoundingClientRect().top > tree.getBoundingClientRect().top) value.scrollIntoView();
+}
+
 export function Keys() {
-  const { param: path } = route.value;
+  const { param: path, option } = route.value;
   const { revision } = keyFilter.value;
-  const [isNew, setIsNew] = useState(drafts.has(newKeyDraft));
-  /** The folder that was selected after the open key, which stays open. */
-  const [chosenFolder, chooseFolder] = useState<string | undefined>(undefined);
+  const isNew = option === newKeyOption && (canChange.value || draftOf(newKeyDraft) !== undefined);
+  const chosenFolder = selection.value?.path === path ? selection.value.folder : undefined;
   useEffect(() => {
-    chooseFolder(undefined);
+    if (selection.value?.path === path) return;
+    selection.value = { path };
     if (path !== '') reveal(typedKey(path));
   }, [path]);
+  useEffect(() => {
+    if (path !== '' || isNew) showValue();
+  }, [path, isNew]);
   useEffect(() => {
     if (path !== '') void openAt(typedKey(path), revision);
   }, [path, revision]);
@@ -66,22 +80,23 @@ export function Keys() {
               >
                 {t('Delete folder…')}
               </button>
-              <button type="button" onClick={() => setIsNew(true)}>
+              <button type="button" onClick={() => navigate('keys', path, newKeyOption)}>
                 {t('New key…')}
               </button>
             </>
           )}
         </div>
+        <UnsavedLinks path={path} isNew={isNew} />
       </header>
       <RevisionSlider versions={opened?.versions ?? []} />
       <div class="three">
         <Tree
           chosen={chosenFolder ?? path}
           onChoose={({ key, keys }) => {
-            chooseFolder(keys === undefined ? undefined : key);
+            selection.value = keys === undefined ? { path } : { path, folder: key };
             if (keys !== undefined) return;
-            setIsNew(false);
             navigate('keys', key);
+            if (key === path) showValue();
           }}
         />
         {isNew ? (
@@ -89,12 +104,13 @@ export function Keys() {
             <Editor
               version={undefined}
               folder={folder}
-              onClose={() => setIsNew(false)}
+              onClose={() => replaceRoute('keys', path)}
               onSaved={(key) => {
-                setIsNew(false);
                 void refresh();
-                navigate('keys', shownKey(key));
-                void openAt(key);
+                // The user may have gone elsewhere during a slow save.
+                if (route.value.option !== newKeyOption) return;
+                replaceRoute('keys', shownKey(key));
+                void showNewest();
               }}
             />
           </section>

@@ -1,5 +1,5 @@
 /** Shows a Kubernetes object: its kind, its fields, its last change and its raw bytes. */
-import { useState } from 'preact/hooks';
+import { signal } from '@preact/signals';
 import type { StoredObject } from '../../src/kubernetes/stored';
 import { bytesOf, fromBase64, textOf } from '../api/bytes';
 import { t } from '../app/texts';
@@ -20,9 +20,14 @@ interface ObjectProps {
   readonly older: readonly Version[];
 }
 
+const selection = signal<{ readonly name: string; readonly view: View } | undefined>(undefined);
+
 export function ObjectValue(props: ObjectProps) {
   const { name, found } = props;
-  const [chosen, choose] = useState<View>('fields');
+  const chosen = selection.value?.name === name ? selection.value.view : 'fields';
+  const choose = (view: View) => {
+    selection.value = { name, view };
+  };
   const views = [
     ['fields', t('Fields')],
     ['changes', t('Changes')],

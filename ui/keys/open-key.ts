@@ -20,7 +20,10 @@ export const openKey = signal<OpenKey | undefined>(undefined);
 /** The older version that the user has selected, and those before it. Later writes can push them out of `openKey`. */
 export const shownPast = signal<readonly Version[] | undefined>(undefined);
 
+/** The key that is open already keeps its loaded versions and the selected one, and is only read again. */
 export async function openAt(key: Uint8Array, revision = 0): Promise<void> {
+  const opened = openKey.value;
+  if (opened?.revision === revision && equalBytes(opened.key, key)) return reread(opened.key);
   openKey.value = { key, revision, versions: [], end: 'reading', refusal: '' };
   shownPast.value = undefined;
   await reread(key);

@@ -1,4 +1,5 @@
 /** Copies or renames through the gateway, with the decisions of `quoratectl cp` and `mv`. It is loaded on first use. */
+import { equalBytes } from '../../src/base/bytes';
 import type { KeyChange } from '../../src/cli/ctl/bulk/index-guard';
 import { runSteps } from '../../src/cli/ctl/bulk/txn-steps';
 import {
@@ -9,20 +10,23 @@ import {
   type Relocation,
   RelocationRun,
   type ReplacedKey,
+  type SkippedKey,
   validateRelocation,
 } from '../../src/cli/ctl/data/relocation';
-import { shownKey } from '../api/bytes';
+import { shownKey, typedKey } from '../api/bytes';
 import { errorMessage, mayHaveApplied } from '../api/errors';
+import { replaceRoute, route } from '../app/route';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
 import { whole } from '../components/format';
+import { draftOf } from './drafts';
 import { guardOf, indexWarning } from './index-review';
 import { outlineOf } from './outline';
 import { requireNoLeased, requireNoLocks } from './protected-keys';
 import { get, rangeOf } from './store';
 import { txnSender } from './txn-sender';
 
-const replacedShown = 10;
+const namesShown = 10;
 
 /** Lists the old and the new names. A folder stands for its keys. */
 async function namesOf(job: Relocation): Promise<readonly string[]> {
@@ -71,14 +75,30 @@ export async function reviewOf(job: Relocation, { stopped }: Operation, onChange
   return {
     text: `${how} ${loss}${leaseWarning(plan)}${await indexWarning(putsOf(job, plan), stopped)}`,
     items: [
-      ...leasedFirst.slice(0, replacedShown).map(({ key, lease }) => t(replacedTexts[lease], { key: shownKey(key) })),
-      ...(replaced.length > replacedShown ? [t('and {n} more', { n: whole(replaced.length - replacedShown) })] : []),
+      ...leasedFirst.slice(0, namesShown).map(({ key, lease }) => t(replacedTexts[lease], { key: shownKey(key) })),
+      ...(replaced.length > namesShown ? [t('and {n} more', { n: whole(replaced.length - namesShown) })] : []),
       ...(await namesOf(job)),
     ],
     label: replaced.length > 0 ? t('Overwrite') : job.kind === 'copy' ? t('Copy') : t('Rename'),
     isDanger: replaced.length > 0,
-    run: (running) => carryOut(job, plan, running).finally(onChanged),
+    run: (running) => withOpenKeyFollowing(job, () => carryOut(job, plan, running)).finally(onChanged),
   };
+}
+
+/** Runs a job. If that renames the open key, the page shows it under its new name. A draft stays with the old one. */
+async function withOpenKeyFollowing(job: Relocation, run: () => Promise<string>): Promise<string> {
+  const opened = route.value;
+  const key = typedKey(opened.param);
+  const isSource = equalBytes(job.isPrefix ? key.subarray(0, job.from.length) : key, job.from);
+  const isPlainView = opened.page === 'keys' && opened.option === '' && draftOf(opened.param) === undefined;
+  if (job.kind !== 'move' || !isSource || !isPlainView || (await get(key)) === undefined) return run();
+  const follow = async () => {
+    const destination = destinationOf(job, key);
+    const isMoved = (await get(key)) === undefined && (await get(destination)) !== undefined;
+    if (isMoved && route.value === opened) replaceRoute('keys', shownKey(destination));
+  };
+  // The result of the job must neither wait for these reads, nor fail with them.
+  return run().finally(() => void follow().catch(() => {}));
 }
 
 async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: Operation): Promise<string> {
@@ -111,7 +131,26 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
         : t('Other clients are changing these keys. Nothing was changed.'),
     );
   if (outcome.kind === 'atomic' || outcome.left === 0) return done();
-  throw new Error(
-    `${done()} ${t('Keys left, because other clients created or changed them, or they are too large: {n}.', { n: whole(outcome.left) })}`,
-  );
+  const unnamed = outcome.left - outcome.skipped.length;
+  return [
+    t('Only partly done.'),
+    partly(),
+    ...skipNotes(outcome.skipped),
+    ...(unnamed > 0 ? [t('Keys left, because other clients kept changing them: {n}.', { n: whole(unnamed) })] : []),
+  ].join(' ');
+}
+
+const skipTexts = {
+  changed: 'Skipped, because other clients created or changed them or their destinations: {names}.',
+  lock: 'Skipped, because they or their destinations now belong to a lock: {names}.',
+  leased: 'Skipped, because they or their destinations now have a lease: {names}.',
+  tooLarge: 'Skipped, because they are too large: {names}.',
+} as const;
+
+function skipNotes(skipped: readonly SkippedKey[]): readonly string[] {
+  return [...new Set(skipped.map(({ reason }) => reason))].map((reason) => {
+    const names = skipped.filter((each) => each.reason === reason).map(({ key }) => shownKey(key));
+    const more = names.length > namesShown ? ` ${t('and {n} more', { n: whole(names.length - namesShown) })}` : '';
+    return t(skipTexts[reason], { names: names.slice(0, namesShown).join(', ') + more });
+  });
 }

@@ -1,8 +1,9 @@
 /** The search field of the key browser: by prefix, substring or regular expression. */
-import { useEffect, useState } from 'preact/hooks';
+import { computed, effect, signal } from '@preact/signals';
 import { ownMember } from '../api/cluster';
 import { t } from '../app/texts';
 import { whole } from '../components/format';
+import { TextInput } from '../components/text-input';
 import { shown } from './entries';
 import { isSearch, keyFilter, type Mode, updateFilter } from './filter';
 
@@ -15,25 +16,29 @@ const modes = (): readonly (readonly [Mode, string])[] => [
   ['matches', t('regex')],
 ];
 
+const typed = signal('');
+const applied = computed(() => keyFilter.value.text);
+// The command palette can also change the search text.
+effect(() => {
+  typed.value = applied.value;
+});
+effect(() => {
+  const text = typed.value;
+  if (text === applied.peek()) return;
+  const timer = setTimeout(() => updateFilter({ text }), debounceMs);
+  return () => clearTimeout(timer);
+});
+
 export function Search() {
-  const { mode, text } = keyFilter.value;
-  const [typed, setTyped] = useState(text);
-  // The command palette can also change the search text.
-  useEffect(() => setTyped(text), [text]);
-  useEffect(() => {
-    if (typed === keyFilter.value.text) return;
-    const timer = setTimeout(() => updateFilter({ text: typed }), debounceMs);
-    return () => clearTimeout(timer);
-  }, [typed]);
+  const { mode } = keyFilter.value;
   return (
     <>
-      <input
+      <TextInput
         type="search"
         placeholder={mode === 'matches' ? '^app/.*-\\d+$' : t('Part of a key')}
         aria-label={t('Search keys')}
         spellcheck={false}
-        value={typed}
-        onInput={(event) => setTyped(event.currentTarget.value)}
+        text={typed}
       />
       <div class="pair">
         {modes().map(([each, name]) => (

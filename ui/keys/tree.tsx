@@ -4,6 +4,7 @@ import { isRoot } from '../api/access';
 import { usePolled } from '../api/polled';
 import { t } from '../app/texts';
 import { short, size } from '../components/format';
+import { useKeptScroll } from '../components/kept-scroll';
 import { loadMore, refresh, refusal, rows, toggle } from './entries';
 import { keyFilter } from './filter';
 import { measure, sizeOf } from './sizes';
@@ -19,7 +20,7 @@ const ahead = 100;
 const aimingMs = 1000;
 
 export function Tree({ chosen, onChoose }: { chosen: string; onChoose: (entry: Entry) => void }) {
-  const box = useRef<HTMLDivElement>(null);
+  const box = useKeptScroll('tree');
   const [view, setView] = useState({ top: 0, high: 800 });
   const [active, setActive] = useState('');
   const aimedMs = useRef(-Infinity);

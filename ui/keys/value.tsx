@@ -13,12 +13,14 @@ import { leaseOf, secondsLeft } from '../leases/store';
 import { hasQuorum } from '../live/facts';
 import { deleteDialog, permanentDialog, restoreDialog, ttlDialog } from './actions';
 import { lastChanges } from './changes';
-import { drafts } from './drafts';
+import { draftOf } from './drafts';
 import { Editor } from './editor';
+import { keyFilter, updateFilter } from './filter';
 import { isHidden, recognize } from './kubernetes';
 import { ObjectValue } from './object';
 import { type OpenKey, reread, showNewest, shownPast } from './open-key';
 import { isDeletion, type Version } from './store';
+import { Remnant } from './unsaved';
 import { timeAgoOf, ValueText } from './value-text';
 
 /** How often the open key is polled for changes. */
@@ -27,7 +29,7 @@ const rereadMs = 2000;
 export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void }) {
   const { key, revision, versions, end, refusal } = opened;
   const name = shownKey(key);
-  const [isEditing, setIsEditing] = useState(drafts.has(name));
+  const [isEditing, setIsEditing] = useState(draftOf(name) !== undefined);
   useEffect(() => {
     if (isEditing) return;
     const timer = setInterval(() => !document.hidden && void reread(key), rereadMs);
@@ -35,7 +37,7 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
   }, [key, isEditing]);
 
   // A draft outlasts a key that was deleted and compacted.
-  const edited = isEditing && end !== 'reading' ? drafts.get(name)?.version : undefined;
+  const edited = isEditing && end !== 'reading' && revision === 0 ? draftOf(name)?.version : undefined;
   const known = versions.length === 0 && edited !== undefined ? [edited] : versions;
   const now = known[0];
   const [shown, ...older] = shownPast.value ?? known;
@@ -79,13 +81,19 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
             </>
           )}
         </div>
+        {isEditing && isPast && (
+          <button type="button" onClick={leavePast}>
+            {t('Continue editing')}
+          </button>
+        )}
+        <Remnant name={name} />
       </header>
       <Facts shown={shown} isPast={isPast} />
-      {isEditing ? (
+      {isEditing && !isPast ? (
         <Editor
           version={now}
           onClose={() => setIsEditing(false)}
-          onSaved={() => showNewest().then(() => setIsEditing(drafts.has(name)))}
+          onSaved={() => showNewest().then(() => setIsEditing(draftOf(name) !== undefined))}
         />
       ) : isDeletion(shown) ? (
         <p class="empty">{t('This key was deleted.')}</p>
@@ -109,6 +117,11 @@ export function Value({ opened, onGone }: { opened: OpenKey; onGone: () => void 
       )}
     </section>
   );
+}
+
+function leavePast(): void {
+  shownPast.value = undefined;
+  if (keyFilter.value.revision !== 0) updateFilter({ revision: 0 });
 }
 
 function Facts({ shown, isPast }: { shown: Version; isPast: boolean }) {
@@ -151,6 +164,7 @@ function Missing({ name, isReading, refusal, isPast }: MissingProps) {
     <section class="value">
       <header>
         <h2>{name}</h2>
+        <Remnant name={name} />
       </header>
       <div class="empty">
         {refusal !== '' ? (

@@ -12,6 +12,7 @@ import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
 import { whole } from '../components/format';
+import { Age } from '../components/list-notes';
 import { TextInput } from '../components/text-input';
 import { agoOf } from '../keys/value-text';
 import type { Contender, Coordination, Service, WaitList } from './locks';
@@ -39,7 +40,7 @@ export function Leases() {
     locks.refresh();
   };
   const end: End = (revocation) => showConfirmation(revokeDialog(revocation, refresh));
-  const { lists = [], services = [], clients, isAll = true } = locks.data ?? {};
+  const { lists = [], services = [], clients, isAll = true, readMs = 0 } = locks.data ?? {};
   const refusal = all.error || locks.error;
   return (
     <div class="page leases">
@@ -63,7 +64,7 @@ export function Leases() {
       )}
       {lists.length > 0 && (
         <section>
-          <h2>{t('Holders and waiters')}</h2>
+          <Heading text={t('Holders and waiters')} readMs={readMs} />
           <table>
             <tbody>
               {lists.map((list) => (
@@ -74,7 +75,7 @@ export function Leases() {
         </section>
       )}
       {!isAll && <p class="quiet">{t('Only some keys were searched for locks.')}</p>}
-      {services.length > 0 && <Services services={services} />}
+      {services.length > 0 && <Services services={services} readMs={readMs} />}
       {all.data?.part === part ? (
         <All found={all.data} isFiltered={part !== ''} end={end} />
       ) : (
@@ -83,6 +84,13 @@ export function Leases() {
     </div>
   );
 }
+
+const Heading = ({ text, readMs }: { text: string; readMs: number }) => (
+  <div class="dated">
+    <h2>{text}</h2>
+    <Age readMs={readMs} />
+  </div>
+);
 
 function Reading({ done, all }: { done: number; all: number }) {
   return (
@@ -152,10 +160,10 @@ function WaitListRow({ list: { name, holders, waiting, more, items, behind }, cl
   );
 }
 
-function Services({ services }: { services: readonly Service[] }) {
+function Services({ services, readMs }: { services: readonly Service[]; readMs: number }) {
   return (
     <section>
-      <h2>{t('Services and their instances')}</h2>
+      <Heading text={t('Services and their instances')} readMs={readMs} />
       <table>
         <tbody>
           {services.map(({ name, instances, more }) => (
@@ -199,7 +207,7 @@ function All({ found, isFiltered, end }: { found: LeaseList; isFiltered: boolean
   const { total, leases } = found;
   return (
     <section>
-      <h2>{headingOf(found)}</h2>
+      <Heading text={headingOf(found)} readMs={found.readMs} />
       {total === 0 && !isFiltered && (
         <div class="empty">
           <p>{t('There are no leases. Keys attached to a lease are deleted when it expires. To grant one:')}</p>

@@ -55,12 +55,15 @@ export interface Coordination {
   /** The clients behind the contenders, by lease. Only root can see them. */
   readonly clients: ReadonlyMap<string, LeaseHolder>;
   readonly isAll: boolean;
+  /** When the read began. */
+  readonly readMs: number;
 }
 
 const instancesMax = 20;
 const leasesMax = 200;
 
 export async function readCoordination(): Promise<Coordination> {
+  const readMs = performance.now();
   const { locks, queues, services, isAll } = await fetchJson<Locks>(`quorate/locks?limit=${listsMax}`);
   const lockLists = await inParallel(locks, readLock);
   const queueLists = await inParallel(queues, async (name): Promise<WaitList> => {
@@ -72,7 +75,7 @@ export async function readCoordination(): Promise<Coordination> {
   const lists = [...lockLists, ...queueLists].filter(({ holders, waiting }) => holders.length + waiting.length > 0);
   const isAnyUnread = lockLists.some((list) => list.more > 0 && !lists.includes(list));
   const [shownServices, clients] = [await inParallel(services, readService), await clientsOf(lists)];
-  return { lists, services: shownServices, clients, isAll: isAll && !isAnyUnread };
+  return { lists, services: shownServices, clients, isAll: isAll && !isAnyUnread, readMs };
 }
 
 async function clientsOf(lists: readonly WaitList[]): Promise<ReadonlyMap<string, LeaseHolder>> {
@@ -132,8 +135,18 @@ async function withValue(pair: LeasedPair): Promise<LeasedPair> {
   return { ...pair, value: fromBase64(kvs?.[0]?.value ?? '') };
 }
 
+/**
+ * Returns `holder` while it has the lock, and otherwise the client that has it now. Returns undefined if there is none,
+ * or if there are several, as for a semaphore.
+ */
+export async function presentHolder(name: string, holder: Contender): Promise<Contender | undefined> {
+  if (await isStillThere(holder)) return holder;
+  const [next, another] = (await readLock(name)).holders;
+  return another === undefined && next?.isUnknown === false && next.lease !== holder.lease ? next : undefined;
+}
+
 /** False once the contender has left, even if it has come back with the same key and now waits. */
-export async function isStillThere({ key, since }: Contender): Promise<boolean> {
+async function isStillThere({ key, since }: Contender): Promise<boolean> {
   const request = { key: toBase64(key), keys_only: true };
   const { kvs } = await fetchJson<{ kvs?: { create_revision: string }[] }>('v3/kv/range', request);
   return Number(kvs?.[0]?.create_revision) === since;

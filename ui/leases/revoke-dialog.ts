@@ -10,17 +10,23 @@ import type { Effect } from '../components/action';
 import type { Confirmation } from '../components/confirmation';
 import { whole } from '../components/format';
 import type { Contender } from './locks';
-import { type Lease, leaseOf } from './store';
+import { leaseOf } from './store';
 
 export interface Revocation {
   /** The lease's ID, in hex. */
   readonly id: string;
-  readonly lock?: { readonly name: string; readonly holder: Contender };
+  readonly lock?: HeldLock;
+}
+
+interface HeldLock {
+  readonly name: string;
+  readonly holder: Contender;
 }
 
 /** `refresh` reloads the page's lists. */
 export function revokeDialog({ id, lock }: Revocation, refresh: () => void): Confirmation {
-  const ID = decimalOf(id);
+  /** The lease of the effect that was read last. `run` follows only if the dialog had shown that effect. */
+  let target = id;
   return {
     title: t('Revoke the lease of {name}?', { name: lock === undefined ? id : visibleText(lock.name) }),
     consequence:
@@ -29,25 +35,35 @@ export function revokeDialog({ id, lock }: Revocation, refresh: () => void): Con
         : t(
             'The lock passes to the next waiter without the consent of its holder. If the holder is still running, both may briefly do the same work.',
           ),
-    command: shellCommand('quoratectl lease revoke', id),
+    command: () => shellCommand('quoratectl lease revoke', target),
     label: t('Revoke lease'),
     isDanger: true,
     async readEffect() {
-      const lease = await leaseOf(ID, true).catch((cause) =>
-        isDenial(errorMessage(cause)) ? leaseOf(ID, false) : Promise.reject(cause),
-      );
-      const effect =
-        lock === undefined || (await (await import('./locks')).isStillThere(lock.holder))
-          ? effectOf(lease)
-          : { text: t('{who} no longer holds this lock.', { who: lock.holder.who }), isObsolete: true };
-      if (effect.isObsolete) refresh();
-      return () => effect;
+      const found = lock === undefined ? { id, effect: await effectOf(id) } : await releaseOf(lock);
+      target = found.id;
+      if (found.effect.isObsolete || target !== id) refresh();
+      return () => found.effect;
     },
-    run: () => fetchJson('v3/lease/revoke', { ID }).finally(refresh),
+    run: () => fetchJson('v3/lease/revoke', { ID: decimalOf(target) }).finally(refresh),
   };
 }
 
-function effectOf({ ttl, keys }: Lease): Effect {
+/** The lease whose revocation releases a lock now. The effect names it, so that no other is revoked unseen. */
+async function releaseOf({ name, holder }: HeldLock): Promise<{ readonly id: string; readonly effect: Effect }> {
+  const present = await (await import('./locks')).presentHolder(name, holder);
+  const gone = t('{who} no longer holds this lock.', { who: holder.who });
+  if (present === undefined) return { id: holder.lease, effect: { text: gone, isObsolete: true } };
+  const { who, lease } = present;
+  const effect = await effectOf(lease);
+  const held = t('Held by {who}.', { who: who.includes(lease) ? who : `${who} (${lease})` });
+  const sentences = [present !== holder && gone, !effect.isObsolete && held, effect.text];
+  return { id: lease, effect: { ...effect, text: sentences.filter(Boolean).join(' ') } };
+}
+
+async function effectOf(id: string): Promise<Effect> {
+  const { ttl, keys } = await leaseOf(decimalOf(id), true).catch((cause) =>
+    isDenial(errorMessage(cause)) ? leaseOf(decimalOf(id), false) : Promise.reject(cause),
+  );
   const items = keys?.map(shownKey).sort();
   if (ttl < 0) return { text: t('This lease has already ended.'), isObsolete: true };
   // One lease can carry several locks, and other keys.

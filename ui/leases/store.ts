@@ -22,6 +22,8 @@ export interface LeaseList {
   readonly compared: number;
   /** Those of them that expire first. */
   readonly leases: readonly Lease[];
+  /** When the read began. */
+  readonly readMs: number;
 }
 
 export const leasesMax = 50;
@@ -36,6 +38,7 @@ interface TimeToLive {
 
 /** Loads the leases whose IDs contain `part`. `progress` receives the number loaded so far. */
 export async function readLeases(part: string, progress: (done: number, all: number) => void): Promise<LeaseList> {
+  const readMs = performance.now();
   const { leases = [] } = await fetchJson<{ leases?: { ID: string }[] }>('v3/lease/leases', {});
   const wanted = leases.filter(({ ID }) => hexOf(ID).padStart(16, '0').includes(part.trim().toLowerCase()));
   const ids = wanted.slice(0, comparedMax).map(({ ID }) => ID);
@@ -46,7 +49,7 @@ export async function readLeases(part: string, progress: (done: number, all: num
   const read = isFew ? withKeys : (ID: string) => leaseOf(ID, false);
   const first = byExpiry(await inParallel(ids, read, (done) => progress(done, ids.length))).slice(0, leasesMax);
   const found = isFew ? first : byExpiry(await inParallel(first, ({ id }) => withKeys(decimalOf(id))));
-  return { total: wanted.length, compared: ids.length, leases: found };
+  return { total: wanted.length, compared: ids.length, leases: found, readMs };
 }
 
 const expiryMsOf = ({ readMs, ttl }: Lease): number => readMs + 1000 * ttl;

@@ -6,7 +6,6 @@ import { fetchJson, resultsIn, send } from '../api/api';
 import { fromBase64, shownKey, toBase64 } from '../api/bytes';
 import { errorMessage, isDenial } from '../api/errors';
 import { pauseFor } from '../api/pause';
-import { mustLogIn } from '../app/session';
 import { ChangeRates } from './change-rates';
 
 export interface Change {
@@ -83,22 +82,23 @@ function draw(): void {
   pending = [];
 }
 
-/** Watches `prefix` from `revision`, or from now if that is 0. Returns a function that cancels the watch. */
-export function watch(prefix: Uint8Array, revision: number): () => void {
-  const abort = new AbortController();
+/**
+ * Empties the list, for a watch of `prefix` from `revision`, or from now if that is 0. The returned function runs the
+ * watch until its signal aborts, and goes on from there when it is called again. A watch whose page was left holds no
+ * stream, because a browser has only six connections to the member.
+ */
+export function newWatch(prefix: Uint8Array, revision: number): (signal: AbortSignal) => void {
+  const next: Position = { revision, clusterId: undefined };
   pending = [];
   changes.value = [];
   seen.value = 0;
   gap.value = undefined;
-  state.value = { is: 'opening' };
-  void listen(prefix, revision, abort.signal);
-  return () => abort.abort();
+  return (signal) => void listen(prefix, next, signal);
 }
 
-async function listen(prefix: Uint8Array, first: number, signal: AbortSignal): Promise<void> {
-  const next: Position = { revision: first, clusterId: undefined };
+async function listen(prefix: Uint8Array, next: Position, signal: AbortSignal): Promise<void> {
+  state.value = { is: 'opening' };
   for (; !signal.aborted; await pauseFor(retryMs)) {
-    if (mustLogIn.value) continue;
     const end = await follow(prefix, next, signal).catch((cause) => endedBy(errorMessage(cause)));
     if (signal.aborted) return;
     state.value = end;
@@ -124,6 +124,7 @@ async function follow(prefix: Uint8Array, next: Position, signal: AbortSignal): 
   const request = { ...range, start_revision: String(next.revision), prev_kv: true, progress_notify: true };
   let openedAt = 0;
   for await (const result of resultsIn<Result>(await send('v3/watch', { create_request: request }, signal))) {
+    signal.throwIfAborted();
     const { header, created, events = [], compact_revision: oldest } = result;
     if (oldest !== undefined && next.clusterId === undefined) return { is: 'compacted', oldest: Number(oldest) };
     if (oldest !== undefined) {

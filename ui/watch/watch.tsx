@@ -1,40 +1,56 @@
 /** The page that shows key changes as they happen. */
 import { signal } from '@preact/signals';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect } from 'preact/hooks';
 import { equalBytes } from '../../src/base/bytes';
 import { shellCommand, shellWord } from '../../src/base/text/shell-word';
 import { textOf, typedKey } from '../api/bytes';
 import { writeOf, writeText } from '../api/writes';
-import { linkTo } from '../app/route';
+import { linkTo, replaceRoute, route } from '../app/route';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { clock, rate, whole } from '../components/format';
-import { CutShort } from '../components/list-notes';
+import { useKeptScroll } from '../components/kept-scroll';
+import { CutShort, useClock } from '../components/list-notes';
 import { TextInput } from '../components/text-input';
 import { changesOf } from '../keys/changes';
 import { FieldChanges } from '../keys/field-changes';
 import { labelOf, recognize } from '../keys/kubernetes';
 import { RevealButton } from '../keys/object';
-import { type Change, changes, gap, rates, seen, state, watch } from './stream';
+import { type Change, changes, gap, newWatch, rates, seen, state } from './stream';
 
 /** The list as it was when the user pressed Pause. */
 const paused = signal<{ readonly shown: readonly Change[]; readonly seen: number } | undefined>(undefined);
 
+const selection = signal<Change | undefined>(undefined);
 const [typedPrefix, typedFrom] = [signal(''), signal('')];
 
 function toggle(): void {
   paused.value = paused.value === undefined ? { shown: changes.value, seen: seen.value } : undefined;
 }
 
-export function Watch() {
-  const [prefix, setPrefix] = useState(typedPrefix.peek());
-  const [from, setFrom] = useState(typedFrom.peek());
-  const [chosen, setChosen] = useState<Change | undefined>(undefined);
-  const revision = revisionIn(from);
-  useEffect(() => {
+const applyTyped = () => replaceRoute('watch', typedPrefix.value, typedFrom.value);
+
+let current: { readonly prefix: string; readonly from: string; run(signal: AbortSignal): void } | undefined;
+
+/** Resumes the last watch, or starts over if it had other arguments. Returns a function that suspends it. */
+function watch(prefix: string, from: string): () => void {
+  if (current?.prefix !== prefix || current.from !== from) {
+    current = { prefix, from, run: newWatch(typedKey(prefix), revisionIn(from) ?? 0) };
     paused.value = undefined;
-    return watch(typedKey(prefix), revision ?? 0);
-  }, [prefix, revision]);
+    selection.value = undefined;
+    typedPrefix.value = prefix;
+    typedFrom.value = from;
+  }
+  const abort = new AbortController();
+  current.run(abort.signal);
+  return () => abort.abort();
+}
+
+export function Watch() {
+  const { param: prefix, option: from } = route.value;
+  const [revision, chosen] = [revisionIn(from), selection.value];
+  const tail = useKeptScroll('watch');
+  useLayoutEffect(() => watch(prefix, from), [prefix, from]);
   useEffect(() => {
     const onKeyDown = (event: KeyboardEvent) => {
       if (event.key !== ' ' || !(event.target instanceof HTMLElement) || event.target.matches('input, button, a'))
@@ -49,7 +65,7 @@ export function Watch() {
   const count = paused.value?.seen ?? seen.value;
   const startAt = (oldest: number) => {
     typedFrom.value = String(oldest);
-    setFrom(typedFrom.value);
+    applyTyped();
   };
   return (
     <div class="page watch">
@@ -57,7 +73,7 @@ export function Watch() {
         <h1>{t('Watch')}</h1>
         <span class="quiet">
           {paused.value === undefined
-            ? t('Newest first.')
+            ? t(state.value.is === 'opening' ? 'Connecting. Newer changes may be missing.' : 'Newest first.')
             : t('Paused. New changes: {n}.', { n: whole(seen.value - count) })}
           {shown.length < count &&
             ` ${t('Showing the newest {shown} of {all}.', { shown: shown.length, all: whole(count) })}`}
@@ -73,19 +89,19 @@ export function Watch() {
           placeholder={t('Key prefix')}
           aria-label={t('Key prefix')}
           text={typedPrefix}
-          onChange={(event) => setPrefix(event.currentTarget.value)}
+          onChange={applyTyped}
         />
         <TextInput
           inputMode="numeric"
           placeholder={t('from revision: now')}
           aria-label={t('From revision')}
           text={typedFrom}
-          onChange={(event) => setFrom(event.currentTarget.value)}
+          onChange={applyTyped}
         />
         <Command text={watchCommand(typedKey(prefix), revision ?? 0)} />
       </div>
       <div class="two">
-        <div class="tail" role="log" aria-live="off" aria-label={t('Changes')}>
+        <div class="tail" ref={tail} role="log" aria-live="off" aria-label={t('Changes')}>
           {revision === undefined && (
             <p class="empty bad">{t('{text} is not a revision. Watching from now.', { text: from })}</p>
           )}
@@ -103,7 +119,7 @@ export function Watch() {
               type="button"
               key={change.number}
               aria-pressed={change === chosen}
-              onClick={() => setChosen(change)}
+              onClick={() => (selection.value = change)}
             >
               <span>{clockOf(change)}</span>
               <span>{change.revision}</span>
@@ -187,11 +203,7 @@ const foldersMax = 6;
 /** The folders with the most changes in the last ten seconds. */
 function Busiest() {
   // The rates fall while no change arrives to cause a redraw.
-  const [, setTick] = useState(0);
-  useEffect(() => {
-    const timer = setInterval(() => setTick((tick) => tick + 1), 1000);
-    return () => clearInterval(timer);
-  }, []);
+  useClock();
   const isOpen = state.value.is === 'open';
   const all = isOpen ? rates.value.busiest(performance.now()) : [];
   const most = all.slice(0, foldersMax);

@@ -3,6 +3,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { read, type } from '../harness/browser.js';
+import { waitFor } from '../harness/wait.js';
 import { startDemo } from './dashboard/demo-page.js';
 import { base64 } from './dashboard/visitor.js';
 
@@ -661,9 +662,7 @@ onPage("the demo's lock is released by somebody who reads the dialog", async (gi
   // The holder may have finished meanwhile. Its successor has then only just begun.
   if (await stopped.isVisible()) named = await readAndConfirm();
   deepEqual([released, await dialog.count(), await client.get(`locks/billing/${named}`)], [[named], 0, undefined]);
-  // The worker notices its loss, and waits for the lock again.
-  await read(4);
-  equal(await countIn('locks/billing'), 3);
+  await waitFor('the worker to queue again', async () => (await countIn('locks/billing')) === 3);
 });
 
 onPage('Release offers the present holder, but takes none that it has not named', async (given) => {

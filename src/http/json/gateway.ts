@@ -17,7 +17,7 @@ import { Endpoint, type GatewayOptions, GatewayState } from './endpoint.js';
 import { sendError } from './error-response.js';
 import { GatewayHead } from './head.js';
 import { validateMetadata } from './metadata.js';
-import { gatewayPaths, ownPaths } from './paths.js';
+import { gatewayPaths, ownPaths, pastWatchPath } from './paths.js';
 import { RequestStream } from './request-stream.js';
 import { UnaryRequest } from './unary-request.js';
 import { isWebSocketUpgrade } from './web-socket/handshake.js';
@@ -31,9 +31,13 @@ const rejectCommonName = bodiless((_, respond) => respond(errorResponse(400, com
 const notFound: ApiError = { code: grpcCode.notFound, text: 'Not Found' };
 const wrongMethod: ApiError = { code: grpcCode.unimplemented, text: 'Method Not Allowed' };
 
+/** A `WatchRequest` with an empty `progress_request`. */
+const progressRequest = Uint8Array.of(0x1a, 0);
+
 export class Gateway {
   readonly #state: GatewayState;
   readonly #endpoints: ReadonlyMap<string, Endpoint>;
+  readonly #pastWatches = new Set<RequestStream>();
   #catchUpUntilMs = 0;
 
   constructor(methods: Services, options: GatewayOptions) {
@@ -58,7 +62,11 @@ export class Gateway {
     const reason = validateMetadata(headers);
     if (reason !== undefined) return rejectAfterBody(exchange, { code: grpcCode.invalidArgument, text: reason });
     const head = new GatewayHead(endpoint, exchange.head);
-    if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
+    if (endpoint.method.kind === 'bidi') {
+      const stream = new RequestStream(exchange, head);
+      if (path === pastWatchPath) this.#pastWatches.add(stream);
+      return stream;
+    }
     // Do not cache the route for a certificate or a web page. Either may be rejected once authentication is switched.
     if (commonName === '' && headers.origin === undefined) exchange.cacheRoute((next) => new UnaryRequest(next, head));
     return new UnaryRequest(exchange, head);
@@ -69,6 +77,9 @@ export class Gateway {
     const { abortable, uncanceled } = this.#state;
     for (const call of uncanceled.splice(0)) call.method.canceled?.(call, true);
     for (const call of abortable) if (call.deadlineMs <= nowMs) call.abandon(errors.contextDeadlineExceeded);
+    for (const stream of this.#pastWatches)
+      if (stream.hasEnded) this.#pastWatches.delete(stream);
+      else stream.deliverIfCaughtUp(progressRequest);
     if (this.#state.isDraining) this.#endLongLived(nowMs);
   }
 

@@ -67,6 +67,9 @@ export const gatewayPaths: Readonly<Record<string, DescMethod>> = {
   '/v3/election/resign': Election.method.resign,
 };
 
+/** A watch whose client cannot add to its request, such as a browser. The gateway asks for progress on its behalf. */
+export const pastWatchPath = '/v3/history/watch';
+
 /** The paths that only Quorate serves. */
 export const ownPaths: Readonly<Record<string, DescMethod>> = {
   '/v3/auth/authenticate-locally': {
@@ -76,6 +79,7 @@ export const ownPaths: Readonly<Record<string, DescMethod>> = {
   },
   '/v3/history/writes': History.method.writes,
   '/v3/history/revision-at': History.method.revisionAt,
+  [pastWatchPath]: Watch.method.watch,
   '/v3/indexes/covering': Indexes.method.covering,
 };
 

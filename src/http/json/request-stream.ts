@@ -67,6 +67,16 @@ export class RequestStream implements Receiver {
     this.#call.cancel();
   }
 
+  get hasEnded(): boolean {
+    return this.#call.ended;
+  }
+
+  /** Delivers a message after the client's last one, unless the method still has responses to send. */
+  deliverIfCaughtUp(message: Bytes): void {
+    const call = this.#call;
+    if (this.#isClosed && !call.paused && call.method.isBehind?.(call) !== true) call.deliver(message, message.length);
+  }
+
   /** Delivers the complete requests, until the method pauses. */
   #deliver(): void {
     const call = this.#call;

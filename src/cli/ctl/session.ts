@@ -281,10 +281,13 @@ export function inSession(action: Action): NonNullable<Command['run']> {
   };
 }
 
+const learnerHint = 'Hint: the endpoint is a learner, which serves few requests. Use a voting member.\n';
+
 function reportError(cause: unknown, output: Output): number {
   if (!isExpected(cause)) throw cause;
   const text = goErrorText(cause);
   if (text !== '') output.err(`Error: ${text}\n`);
+  if (cause instanceof EtcdError && cause.is('notSupportedForLearner')) output.err(learnerHint);
   return exitCodeOf(cause);
 }
 

@@ -2,8 +2,8 @@
  * Logs the line "request stats" for each unary call that takes longer than `--warning-unary-request-duration`, and at
  * the level debug for every unary call, like etcd's `logUnaryRequestStats`.
  *
- * No copy of the request is kept for this. At response time it is still in the transport's buffer, the entry being
- * applied, or the pending read.
+ * No copy of the request is kept for this. At response time it is still in the transport's buffer, a log entry,
+ * or the pending read.
  */
 
 import { requestField } from '../apply/request-field.js';
@@ -14,11 +14,13 @@ import { printDuration } from '../base/text/go-text.js';
 import { KV } from '../gen/etcdserverpb/rpc_pb.js';
 import { errors } from '../wire/errors.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
+import { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { RequestFilter, txnElementsMax } from '../wire/messages/request-filter.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { LargeResponse } from './large-response.js';
+import { WriteReply } from './write.js';
 
 /** A request in `bytes[start, end)`. */
 export interface EncodedRequest {
@@ -100,6 +102,11 @@ export function encodedRequestOf(
   field: number,
   { call, request }: SlowCall,
 ): EncodedRequest | undefined {
+  if (call.state instanceof WriteReply) {
+    const { entry } = call.state;
+    const proposed = new InternalRaftRequest();
+    return proposed.decode(entry, 0, entry.length) === decodeFailure.none ? proposed : undefined;
+  }
   const bytes = call.state instanceof Uint8Array ? call.state : decodable(field, request);
   if (bytes !== undefined) return { field, bytes, start: 0, end: bytes.length };
   const entry = applying();

@@ -14,6 +14,7 @@ import type { Call } from '../wire/grpc/service.js';
 import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { CompactionRequest, DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
+import { firstKeyOf } from './first-key.js';
 import { LargeResponse } from './large-response.js';
 import { encodedRequestOf, numberAt, type RequestStatsDeps } from './request-stats.js';
 
@@ -138,7 +139,7 @@ export class RequestTraces {
     ];
     const trace = { operation: kind.operation, details, tookMs, steps: this.#stepsOf(slow), client: call.usage?.name };
     if (stage === 'started') this.#startMs.set(call, tookMs);
-    else this.#deps.onTrace(trace);
+    else this.#deps.onTrace({ ...trace, details: [...listedKeyOf(kind, request), ...details] });
     if (stage !== 'sent' && error === '') this.#logTrace(trace);
   }
 
@@ -166,7 +167,7 @@ export class RequestTraces {
     return ++this.#countInSecond > perSecondMax;
   }
 
-  /** Undefined for a write that has failed before it was applied, because no copy of it is kept. */
+  /** Undefined for a write that has failed before it was proposed, because no copy of it is kept. */
   #requestOf({ field }: TraceFormat, slow: SlowCall): Bytes | undefined {
     const range = LargeResponse.of(slow.call)?.range;
     if (range !== undefined) return range.request;
@@ -195,6 +196,12 @@ export class RequestTraces {
       ['apply the request', applyMs],
     ];
   }
+}
+
+/** etcd's log line names no key of a transaction, but the list of slow requests does. */
+function listedKeyOf({ field }: TraceFormat, request: Bytes | undefined): Details {
+  const key = field === requestField.txn && request !== undefined ? firstKeyOf(request) : undefined;
+  return key === undefined ? [] : [['key', keyText(key)]];
 }
 
 /** Extracts the response fields to log. */

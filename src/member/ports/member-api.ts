@@ -25,6 +25,8 @@ export interface RequestContext {
   readonly span: Span | undefined;
   /** Rechecks permissions that the apply and read paths do not check. Returns an error if they were revoked. */
   authorize(): ErrorName | undefined;
+  /** Receives the log entry of a write, whose bytes never change. */
+  proposed?(entry: Bytes): void;
 }
 
 /** The context of a member's own requests, like Go's `context.Background()`. */

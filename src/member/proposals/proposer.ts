@@ -56,6 +56,7 @@ export class Proposer {
     if (entry === undefined) return fail(waiter, decisions.reject('tooLarge', client));
     if (writes.isStoreBehind && inFlight === writes.ordinary) decisions.record('storeLag', client);
     proposals.register(id, waiter, nowMs, inFlight, end - start).entry = entry;
+    waiter.context.proposed?.(entry);
     return id;
   }
 

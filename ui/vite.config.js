@@ -3,10 +3,14 @@
  *
  * `npx vite ui` serves the sources instead, with the data of a member: that at `MEMBER`, or on the usual port.
  */
-import { join } from 'node:path';
+import { join, posix } from 'node:path';
 import { defineConfig } from 'vite';
 
 const member = process.env.MEMBER ?? 'http://127.0.0.1:2379';
+
+/** The modules of `quoratectl` that have a namesake in `console/`. */
+const replaced =
+  /\/src\/cli\/ctl\/(?:\w+\/)?(connect|connection-flags|interruption|keep-alive|learner-limit|member-info|quorate-api|stdin)\.js$/;
 
 /**
  * The console runs commands of `quoratectl` in the browser. There, they call the member through its JSON gateway, and a
@@ -16,11 +20,15 @@ const inBrowser = {
   name: 'commands-in-browser',
   enforce: 'pre',
   resolveId(source, importer = '') {
-    const file = importer.includes('/src/cli/')
-      ? /\/(connect|keep-alive|learner-limit|quorate-api|stdin)\.js$/.exec(source)?.[1]
-      : undefined;
-    const own = source.startsWith('node:') ? 'node-shims' : file;
+    const path = importer.includes('/src/') && source.startsWith('.') ? posix.join(importer, '..', source) : '';
+    const isNode = source.startsWith('node:') || path.endsWith('/src/client/connect.js');
+    const own = isNode ? 'node-shims' : replaced.exec(path)?.[1];
     return own && join(import.meta.dirname, 'console', `${own}.ts`);
+  },
+  // A browser's timers are numbers, and keep no process alive.
+  transform: {
+    filter: { id: /\/src\/.*\.ts$/, code: '.unref()' },
+    handler: (code) => code.replaceAll(/\??\.unref\(\)/g, ''),
   },
 };
 

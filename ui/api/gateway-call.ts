@@ -1,7 +1,8 @@
 /** Calls a gRPC method through the JSON gateway, for the code that the dashboard shares with `quoratectl`. */
 import type { Init, Method } from '../../src/base/message-table';
-import { EtcdError } from '../../src/client/errors';
-import { grpcCode } from '../../src/wire/grpc/service';
+import { EtcdError, errorOf, isTooLarge } from '../../src/client/errors';
+import { errors } from '../../src/wire/errors';
+import { type GrpcCode, grpcCode } from '../../src/wire/grpc/service';
 import { fetchJson } from './api';
 import { ApiError, errorMessage, mayHaveApplied } from './errors';
 import { type Json, jsonOf, messageIn } from './gateway-json';
@@ -26,6 +27,12 @@ const paths: Readonly<Record<string, string>> = {
   'Maintenance/Status': 'maintenance/status',
   'Maintenance/HashKV': 'maintenance/hashkv',
   'Maintenance/Alarm': 'maintenance/alarm',
+  'Maintenance/Defragment': 'maintenance/defragment',
+  'Maintenance/MoveLeader': 'maintenance/transfer-leadership',
+  'Maintenance/Downgrade': 'maintenance/downgrade',
+  'Auth/AuthEnable': 'auth/enable',
+  'Auth/AuthDisable': 'auth/disable',
+  'Auth/AuthStatus': 'auth/status',
   'Auth/UserAdd': 'auth/user/add',
   'Auth/UserGet': 'auth/user/get',
   'Auth/UserList': 'auth/user/list',
@@ -39,11 +46,10 @@ const paths: Readonly<Record<string, string>> = {
   'Auth/RoleDelete': 'auth/role/delete',
   'Auth/RoleGrantPermission': 'auth/role/grant',
   'Auth/RoleRevokePermission': 'auth/role/revoke',
+  '/quorate.History/Writes': 'history/writes',
+  '/quorate.History/RevisionAt': 'history/revision-at',
   '/quorate.Indexes/Covering': 'indexes/covering',
 };
-
-export const notInBrowser = () =>
-  new EtcdError(grpcCode.unimplemented, 'this command is not available in the browser: use quoratectl');
 
 /** Rejects with an `EtcdError`, as the client does. */
 export async function callGateway<Request, Response>(
@@ -52,11 +58,26 @@ export async function callGateway<Request, Response>(
   signal?: AbortSignal,
 ): Promise<Response> {
   const path = paths[method.path.replace(prefix, '')];
-  if (path === undefined) throw notInBrowser();
-  try {
-    return messageIn(method.response, await fetchJson<Json>(`v3/${path}`, jsonOf(method.request, request), signal));
-  } catch (cause) {
-    const code = cause instanceof ApiError ? grpcCode.unknown : grpcCode.unavailable;
-    throw new EtcdError(code, errorMessage(cause), { isOutcomeUnknown: mayHaveApplied(cause) });
-  }
+  // Not an `EtcdError`, which a caller would take for a statement about the member.
+  if (path === undefined) throw new Error(`the dashboard cannot call ${method.path}: use quoratectl in a shell`);
+  const json = await fetchJson<Json>(`v3/${path}`, jsonOf(method.request, request), signal).catch((cause) => {
+    throw etcdErrorOf(cause);
+  });
+  return messageIn(method.response, json);
+}
+
+/** Converts the failure of a request to the error that a gRPC client would get. */
+export function etcdErrorOf(cause: unknown): EtcdError {
+  const context = { isOutcomeUnknown: mayHaveApplied(cause) };
+  if (cause instanceof DOMException && cause.name === 'TimeoutError')
+    return EtcdError.of('contextDeadlineExceeded', context);
+  const text = errorMessage(cause);
+  return errorOf(cause instanceof ApiError ? codeOf(text) : grpcCode.unavailable, text, context);
+}
+
+/** An `ApiError` has only the text, but each of the member's texts has one code. */
+function codeOf(text: string): GrpcCode {
+  const error = new EtcdError(grpcCode.unknown, text);
+  if (error.error !== undefined) return errors[error.error].code;
+  return isTooLarge(error) ? grpcCode.resourceExhausted : grpcCode.unknown;
 }

@@ -1,5 +1,6 @@
 /** Converts messages to and from the JSON of the gateway at `/v3/`. */
 import type { FieldKind, Init, Table } from '../../src/base/message-table';
+import { AlarmType, EventEventType, PermissionType, WriteInfoAuthor } from '../../src/gen/api';
 import { fromBase64, toBase64 } from './bytes';
 
 export type Json = { readonly [name: string]: unknown };
@@ -31,22 +32,25 @@ export function messageIn<T>(table: Table<T>, json: Json): T {
 
 const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 
-/** Enum values, which the gateway writes by name. */
+/** The enums of responses, which the gateway writes by name. No name has two values. */
 const enums: Readonly<Record<string, number>> = {
-  WRITE: 1,
-  READWRITE: 2,
-  DELETE: 1,
-  NOSPACE: 1,
-  CORRUPT: 2,
-  MOD: 2,
-  LESS: 2,
+  ...AlarmType,
+  ...EventEventType,
+  ...PermissionType,
+  ...WriteInfoAuthor,
 };
+
+function enumValue(name: string): number {
+  const value = enums[name];
+  if (value === undefined) throw new Error(`the response has the unknown value ${name}`);
+  return value;
+}
 
 function valueIn(kind: FieldKind, value: unknown): unknown {
   switch (kind) {
     case 'int':
     case 'count':
-      return typeof value === 'string' && !/^-?\d+$/.test(value) ? (enums[value] ?? 0) : Number(value ?? 0);
+      return typeof value === 'string' && !/^-?\d+$/.test(value) ? enumValue(value) : Number(value ?? 0);
     case 'id':
     case 'uid':
       return BigInt(String(value ?? 0));

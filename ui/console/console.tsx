@@ -1,11 +1,9 @@
 /** A console for `quoratectl` commands. They run with the permissions of the logged-in user. */
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { connection } from '../api/access';
 import { errorMessage } from '../api/errors';
 import { takeFocus } from '../app/focus';
 import { t } from '../app/texts';
-import { withoutConnection } from '../components/connection';
 import { whole } from '../components/format';
 
 /** The transcript is truncated to this length, to keep the page responsive. */
@@ -25,43 +23,20 @@ const print = (text: string): void => {
 
 /** Aborts the running commands. */
 const stopping = signal<AbortController | undefined>(undefined);
-const program = /^(?:ETCDCTL_API=3\s+)?(?:quorate|etcd)ctl(?:\s+|$)/;
 
-function echo(text: string): void {
-  print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${text.replace(program, '')}\n`);
-}
-
-/** Runs the commands in order, and stops at the first failure. */
-async function runAll(typed: string, stopped: AbortSignal): Promise<void> {
-  // Load the commands lazily, because most users never open the console.
-  const { run, readScript } = await import('./commands');
-  const script = readScript(typed);
-  if (!script.ok) {
-    echo(typed);
-    const { sign } = script;
-    const isOpen = `'"\\`.includes(sign) || sign.startsWith('<<');
-    throw new Error(
-      t(
-        isOpen
-          ? 'Unclosed {sign}. Nothing was run.'
-          : '{sign} requires a shell. Put it in single quotes to use it as text. Nothing was run.',
-        { sign },
-      ),
-    );
-  }
-  for (const [at, { text, words, input }] of script.commands.entries()) {
-    echo(text);
-    const first = program.test(text) ? words.findIndex((word) => program.test(word)) + 1 : 0;
-    const code = await run(withoutConnection(words.slice(first), connection.value), { input, print, stopped });
-    stopped.throwIfAborted();
-    if (code !== 0 && at < script.commands.length - 1) throw new Error(t('The remaining commands were not run.'));
-  }
-}
+const echo = (command: string): void => print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${command}\n`);
 
 async function start(typed: string): Promise<void> {
   stopping.value = new AbortController();
   const stopped = stopping.value.signal;
-  await runAll(typed, stopped).catch((cause) => print(`${stopped.aborted ? t('Stopped.') : errorMessage(cause)}\n`));
+  try {
+    // Load the commands lazily, because most users never open the console.
+    const { runScript } = await import('./script');
+    await runScript(typed, { stopped, echo, print, remember: () => typedLines.push(typed) });
+  } catch (cause) {
+    print(`${errorMessage(cause)}\n`);
+    typing.value ||= typed;
+  }
   stopping.value = undefined;
 }
 
@@ -78,7 +53,6 @@ export function Console() {
   useEffect(() => void output.current?.scrollTo(0, output.current.scrollHeight), [transcript.value]);
   const submit = () => {
     if (line.trim() === '' || stopping.value !== undefined) return;
-    typedLines.push(line);
     setAt(0);
     setLine('');
     void start(line);

@@ -1,60 +1,87 @@
-/** Browser replacements for the Node APIs that the `quoratectl` commands use. It must be imported before them. */
-import { bytesOf, toBase64 } from '../api/bytes';
+/**
+ * Browser replacements for the Node APIs that the `quoratectl` commands import. It must be imported before them.
+ * `vite.config.js` aliases Node's modules to this file. Each export does what its callers need, or throws.
+ */
+/// <reference lib="esnext.collection" />
+import { Buffer } from './buffer';
+import { running } from './interruption';
+import { unavailable } from './rejections';
 
-const missing = (text: string) => Object.assign(new Error(text), { code: 'ENOTSUP' });
+// No variables are set, and no stream is a terminal.
+Object.assign(globalThis, { Buffer, process: { env: {}, stdin: {}, stdout: {} } });
 
-/** The subset of Node's `Buffer` that the commands use. */
-const Buffer = {
-  alloc: (length: number) => new Uint8Array(length),
-  from: (content: string | ArrayBuffer, offset = 0, length = 0) =>
-    typeof content === 'string'
-      ? bytesOf(content)
-      : { toString: () => toBase64(new Uint8Array(content, offset, length)) },
-  concat(parts: readonly Uint8Array[]) {
-    const whole = new Uint8Array(parts.reduce((sum, part) => sum + part.length, 0));
-    let at = 0;
-    for (const part of parts) {
-      whole.set(part, at);
-      at += part.length;
-    }
-    return whole;
-  },
+// Browsers have had it only since 2026.
+Map.prototype.getOrInsert ??= function <Key, Value>(this: Map<Key, Value>, key: Key, value: Value) {
+  if (!this.has(key)) this.set(key, value);
+  return this.get(key);
 };
 
-Object.assign(globalThis, { Buffer, process: { env: {}, stdin: {} } });
+// node:fs
+/** The command line is read only to recover arguments that were not UTF-8, and nobody can type those here. */
+export const readFileSync = (path: string): string => (path === '/proc/self/cmdline' ? '' : unavailable('files')());
 
-// `vite.config.js` aliases Node's modules to this file.
-export function readFileSync(): never {
-  throw missing('files are not available in the browser');
-}
-/** The abort signal of the running command, which acts like `Ctrl C` in a terminal. */
-export const running = { stopped: new AbortController().signal };
-/** Shim for `node:timers/promises`. */
-export const setTimeout = (ms: number): Promise<void> =>
-  new Promise((resolve, reject) => {
-    globalThis.setTimeout(resolve, ms);
-    running.stopped.addEventListener('abort', reject);
+// node:timers/promises
+export function setTimeout<T>(ms: number, value?: T, options: { signal?: AbortSignal } = {}): Promise<T | undefined> {
+  const signal = AbortSignal.any([running.stopped, ...(options.signal ? [options.signal] : [])]);
+  return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
+    globalThis.setTimeout(resolve, ms, value);
+    signal.addEventListener('abort', () => reject(signal.reason));
   });
-/** Shim for `node:perf_hooks`. */
+}
+
+// node:perf_hooks
 export const { performance } = globalThis;
-/** Shim for `node:events`. The console's commands never wait for events. */
+
+// node:events
+/** The client's `Monitor` extends it. Its other methods are missing, so a call of one throws. */
 export class EventEmitter {
-  on(): void {}
+  readonly #listeners = new Map<string, ((...values: unknown[]) => void)[]>();
+
+  on(name: string, listener: (...values: unknown[]) => void): this {
+    this.#listeners.getOrInsert(name, []).push(listener);
+    return this;
+  }
+
+  emit(name: string, ...values: unknown[]): boolean {
+    for (const listener of this.#listeners.get(name) ?? []) listener(...values);
+    return this.#listeners.has(name);
+  }
+
   setMaxListeners(): this {
     return this;
   }
 }
-export const once = readFileSync;
+/** A browser has no limit of listeners to raise. */
 export const setMaxListeners = (): void => {};
-/** Shim for `node:util`. The client uses it to print invalid options. */
-export const inspect = (value: unknown): string => (typeof value === 'string' ? `'${value}'` : String(value));
-/** Only the client's codecs compare values, and the console's commands use none. */
-export const isDeepStrictEqual = readFileSync;
-/** Shim for `node:diagnostics_channel`, which has no subscribers in the browser. */
+
+// node:tty
+export const isatty = (): boolean => false;
+
+// node:util
+/** The client quotes invalid names and options with it. */
+export const inspect = (value: unknown): string =>
+  typeof value === 'string' ? `'${value}'` : value === Object(value) ? unavailable('inspect')() : String(value);
+export const isDeepStrictEqual = unavailable('isDeepStrictEqual');
+export const styleText = unavailable('styleText');
+
+// node:diagnostics_channel
 export function tracingChannel() {
   const unheard = { hasSubscribers: false };
   return { start: unheard, end: unheard, asyncStart: unheard, asyncEnd: unheard, error: unheard };
 }
-/** Shim for `node:crypto`. The console's commands use no indexes, no `update` and no `ttlSeconds`, which need it. */
-export const createHash = readFileSync;
-export const randomInt = readFileSync;
+
+// node:crypto
+/** The browser's own `randomUUID` is missing on pages without TLS. */
+export function randomUUID(): string {
+  const digits = Buffer.from(crypto.getRandomValues(new Uint8Array(15))).toString('hex');
+  return digits.replace(/(.{8})(.{4})(.{3})(.{3})/, '$1-$2-4$3-8$4-');
+}
+export const createHash = unavailable('createHash');
+export const randomInt = unavailable('randomInt');
+
+// node:os
+export const hostname = unavailable('hostname');
+
+// The client's own connections, which `quorate/client` exports.
+export const connect = unavailable('sockets');

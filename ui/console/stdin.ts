@@ -20,16 +20,20 @@ function unread(): string[] {
 export const hasReadInput = (): boolean => lineNumber > 0;
 export const lastLineNumber = (): number => lineNumber;
 export const readInput = async (): Promise<Uint8Array> => bytesOf(unread().splice(0).join(''));
-export const readChunks = async (): Promise<Uint8Array[]> => [await readInput()];
 
-export async function readLine(): Promise<string> {
+/** Throws at once if there is no input, so that a command does not first ask for a password that nobody can type. */
+export function readLine(): Promise<string> {
+  const line = unread().shift() ?? '';
   lineNumber++;
-  return unread().shift() ?? '';
+  return Promise.resolve(line);
 }
 
 export async function requireEndOfInput(what: string): Promise<void> {
-  if (lines?.some((line) => line.trim() !== '')) throw invalidInput(`standard input: text follows ${what}`);
+  const at = lines?.findIndex((line) => line.trim() !== '') ?? -1;
+  if (hasReadInput() && at >= 0)
+    throw invalidInput(`standard input: line ${lineNumber + at + 1}: text follows ${what}`);
 }
 
+/** A here-document is no terminal, and needs no closing. */
 export function promptBeforeTyping(): void {}
 export function closeInput(): void {}

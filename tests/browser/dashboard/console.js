@@ -26,7 +26,7 @@ export const commands = {
     await given.root.ask('kv/put', { key: base64(`typed-lock/${BigInt(ID).toString(16)}`), lease: ID });
     await run(opened.page, 'locks typed-lock', /STATE.*typed-lock/s);
     await given.root.ask('lease/revoke', { ID });
-    await run(opened.page, 'history typed', 'The console does not offer "history". Use quoratectl in a shell');
+    await run(opened.page, 'snapshot save a', 'snapshot does not work in the console');
     await run(opened.page, 'role add typist', 'Role typist created');
     await run(opened.page, 'role grant-permission typist read typed', 'Role typist updated');
     await run(opened.page, 'user add tim:tim', 'User tim created');
@@ -56,7 +56,7 @@ export const commands = {
     await run(page, 'put p/2 x | jq', '| requires a shell');
     await run(page, 'put p/2 "x', 'Unclosed "');
     await run(page, '--endpoints=127.0.0.1:1 put p/2 x', 'the console can only connect to');
-    await run(page, '--user nobody:wrong put p/2 x', '--user cannot be used');
+    await run(page, '--user nobody:wrong put p/2 x', '--user does not work in the console');
     // The two seconds in which a deletion can be interrupted last until it is.
     await page.evaluate(() => {
       const usual = globalThis.setTimeout;

@@ -815,10 +815,18 @@ export const suites = [
       nodeTest('tests/browser/printed-commands.test.js'),
       nodeTest('tests/browser/hard-data.test.js'),
       nodeTest('tests/browser/replicas.test.js'),
+      nodeTest('tests/browser/reports.test.ts'),
       nodeTest('tests/e2e/backup/dashboard.test.js'),
     ],
     needs: ['chromium', 'jq'],
     proves: "the dashboard's changes and printed commands do what they say, also with hard data, replicas and backups",
+  },
+  {
+    name: 'dashboard-console',
+    commands: [nodeTest('tests/browser/console.test.ts')],
+    needs: ['chromium', 'bash'],
+    proves:
+      "the dashboard's console prints what quoratectl prints or says that it needs a shell, and keeps no password",
   },
   {
     name: 'dashboard-live',

@@ -41,6 +41,7 @@ export const usageTexts = {
   'the first results': '首批结果',
   sending: '发送',
   'Search options': '搜索选项',
+  'No option matches the search.': '没有与搜索匹配的选项。',
   'non-default': '非默认值',
   'Options are set at startup. quoratectl config changes some of them for a while.':
     '选项在成员启动时设置。quoratectl config 可以临时更改其中一部分。',

@@ -13,14 +13,21 @@ const own = /^(name|data-dir|wal-dir|.*-urls|.*(cert|key|ca)-file|initial-cluste
 
 const search = signal('');
 
+/** Makes `--quota-backend-bytes`, `QUOTA_BACKEND_BYTES` and `Quota backend bytes` the same. */
+const wordsOf = (text: string): string =>
+  text
+    .toLowerCase()
+    .replace(/[-_\s]+/g, ' ')
+    .trim();
+
 export function Configuration() {
   const { members = [], refusal } = useMemberReports<Setting>('configuration');
-  const text = search.value;
+  const text = wordsOf(search.value.trim().replace(/^(ETCD|QUORATE)_|[=:].*/g, ''));
   const [isAll, setIsAll] = useState(false);
   const reporting = members.filter(({ told }) => told !== null && told.length > 0);
   const rows = rowsOf(reporting).filter(
     ({ flag, about, settings, differs }) =>
-      (flag.includes(text) || about.toLowerCase().includes(text.toLowerCase())) &&
+      (wordsOf(flag).includes(text) || wordsOf(about).includes(text)) &&
       (isAll || text !== '' || differs || settings.some((each) => each?.origin !== 'default')),
   );
   return (
@@ -42,7 +49,10 @@ export function Configuration() {
       </header>
       <Refusal reason={refusal} />
       <Unreported members={members} />
-      {reporting.length > 0 && (
+      {reporting.length > 0 && text !== '' && rows.length === 0 && (
+        <p class="empty">{t('No option matches the search.')}</p>
+      )}
+      {rows.length > 0 && (
         <div class="scroll">
           <table class="sheet settings">
             <thead>

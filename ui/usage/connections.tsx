@@ -1,19 +1,23 @@
-/** Lists the connections of all members, as `quoratectl clients` does. */
+/** Lists the connections of all members, the busiest first. */
 import { visibleText } from '../../src/base/text/visible-text';
 import { type ClientsReport, clientText, methodsText } from '../../src/diagnosis/clients';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
 import { duration, whole } from '../components/format';
 import { CutShort, Unreported } from '../components/list-notes';
+import { busierConnection } from './order';
 
 const rowsPerMemberMax = 20;
 
 export function Connections() {
   const { members = [] } = useMemberReports<ClientsReport>('clients');
   const reports = members.flatMap(({ name, told }) => (told ?? []).map((report) => ({ ...report, name })));
-  const rows = reports.flatMap(({ id, name, isDrained, connections }) =>
-    connections.slice(0, rowsPerMemberMax).map((connection, i) => ({ key: `${id} ${i}`, name, isDrained, connection })),
-  );
+  const rows = reports
+    .flatMap(({ id, name, isDrained, connections }) =>
+      connections.map((connection, i) => ({ key: `${id} ${i}`, name, isDrained, connection })),
+    )
+    .sort((a, b) => busierConnection(a.connection, b.connection))
+    .slice(0, rowsPerMemberMax * reports.length);
   if (rows.length === 0) return null;
   const heads = [
     t('Member'),

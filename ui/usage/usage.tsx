@@ -9,6 +9,7 @@ import { t } from '../app/texts';
 import { rate, size, whole } from '../components/format';
 import { CutShort, Refusal } from '../components/list-notes';
 import { Connections } from './connections';
+import { busierClient, percentOfCore } from './order';
 import { Quotas } from './quotas';
 import { SizesByPrefix } from './sizes';
 
@@ -27,7 +28,7 @@ export function Usage() {
     [t('Client'), ({ name }) => visibleText(name)],
     ...requests,
     [t('Sent/s'), (rates) => size(Math.round(rates.sentBytes))],
-    [t('Share of a core'), (rates) => `${whole(rates.workMs / 10)}%`],
+    [t('Share of a core'), (rates) => `${percentOfCore(rates)}%`],
     [t('Watchers'), (rates) => whole(rates.watchers)],
     [t('Delayed/s'), (rates) => rate(rates.delayed)],
     [t('Refused/s'), (rates) => rate(rates.refused)],
@@ -45,7 +46,7 @@ export function Usage() {
         </p>
       )}
       {refusal === '' && members.length > 0 && clients.length === 0 && <p class="quiet">{t('No client is active.')}</p>}
-      <RateTable rows={clients} columns={ofClients} />
+      <RateTable rows={clients.toSorted(busierClient)} columns={ofClients} />
       <RateTable rows={prefixes} columns={[[t('Prefix'), ({ name }) => name || t('(no folder)')], ...requests]} />
       {refusal === '' && <Connections />}
       {hasQuotas && refusal === '' && <ClusterQuotas />}

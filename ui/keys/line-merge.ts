@@ -6,10 +6,20 @@
  */
 import { diff3Merge, diffIndices } from 'node-diff3';
 import type { Conflict, Merge } from './merge';
-import { isBlank, type Line, lineReader } from './sections';
 
 /** The line limit, because diffing can take quadratic time. */
 const linesMax = 2000;
+
+interface Line {
+  readonly text: string;
+  /** The same for lines that have the same text and the same headings. */
+  readonly id: string;
+  /** The same for lines that have the same headings and set the same name. It is `id` for a line without a name. */
+  readonly field: string;
+  /** The same for lines that have the same headings and the same first word. */
+  readonly start: string;
+  readonly parent: Line | undefined;
+}
 
 type Lines = readonly Line[];
 
@@ -40,6 +50,39 @@ export function mergeLines(base: string, mine: string, theirs: string): Merge | 
     return undefined;
   if (conflicts.length === 0 && revivesLine(allMine, old, [own, other])) return undefined;
   return { conflicts, text: (fromThem) => textOf(joined(fromThem)) ?? '' };
+}
+
+/**
+ * Returns a function that splits texts into lines, whose IDs can be compared across its calls. In any format, the heading
+ * of a line is the nearest line above it that is indented less, or else the last `[heading]`.
+ */
+function lineReader(): (text: string) => Line[] {
+  const sections = new Map<string | undefined, number>();
+  const lineIn = (parent: Line | undefined, text: string): Line => {
+    const section = sections.get(parent?.id) ?? sections.size;
+    sections.set(parent?.id, section);
+    const [name = text] = /^\s*"?\w[\w./-]*"?(?= *[:=])/.exec(text) ?? [];
+    const [word = text] = /^[^\p{L}\d]*[\p{L}\d_.-]+/u.exec(text) ?? [];
+    return { text, id: `${section} ${text}`, field: `${section} ${name}`, start: `${section} ${word}`, parent };
+  };
+  return (whole) => {
+    let open: { readonly line: Line; readonly depth: number }[] = [];
+    return whole.split('\n').map((text) => {
+      if (!hasText({ text })) return lineIn(undefined, text);
+      const depth = depthOf(text);
+      const around = open.filter((each) => each.depth < depth);
+      const line = lineIn(around.at(-1)?.line, text);
+      // A comment may be indented in any way.
+      if (!/^\s*(#|;|\/\/)/.test(text)) open = [...around, { line, depth }];
+      return line;
+    });
+  };
+}
+
+function depthOf(text: string): number {
+  if (/^\[.+\]\s*$/.test(text)) return -1;
+  // The end of a block, and an item of a YAML list, may be indented like their heading.
+  return text.search(/\S/) + (/^\s*([})\]]|<\/|- )/.test(text) ? 0.5 : 0);
 }
 
 /** A stretch of changed lines. */
@@ -104,7 +147,7 @@ function countsOf(lines: Lines, like: 'id' | 'field'): (line: Line) => number {
   return (line) => counts.get(line[like]) ?? 0;
 }
 
-const hasText = (line: Line): boolean => !isBlank(line);
+const hasText = ({ text }: Pick<Line, 'text'>): boolean => text.trim() !== '';
 const idsOf = (lines: Lines): string[] => lines.map(({ id }) => id);
 const textOf = (lines: Lines): string | undefined =>
   lines.length === 0 ? undefined : lines.map(({ text }) => text).join('\n');

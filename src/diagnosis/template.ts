@@ -1,5 +1,5 @@
 /**
- * The format of the rows of `advice.ts`.
+ * The format of the rows in `advice/`.
  *
  * Names in braces are filled with the finding's values. A name that ends in `Bytes` is shown as a size, and one that ends in
  * `Seconds` as a duration. A command that contains a name or a URL is built by `shellCommand` and passed as a value.

@@ -1,6 +1,6 @@
 /**
- * `/quorate/events`: the cluster events that this member has seen since it started. They are found by comparing the
- * state once a second, which adds nothing to the request path.
+ * `/quorate/events`: the cluster events that this member has seen since it began to serve. They are found by comparing
+ * the state once a second, which adds nothing to the request path.
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -9,46 +9,60 @@ import type { ClusterEvent } from './views.js';
 
 const eventsMax = 200;
 
-/** A temporary condition, with the events to record when it starts and ends. */
-interface Condition {
-  readonly about: string;
-  readonly startEvent?: ClusterEvent['kind'];
-  readonly endEvent?: ClusterEvent['kind'];
+/** The state that is compared. A member is named by its ID until it has started. */
+interface State {
+  readonly members: ReadonlyMap<MemberId, { readonly name: string; readonly isLearner: boolean }>;
+  readonly alarms: ReadonlySet<string>;
+  readonly leader: MemberId;
+  /** The last term in which this member knew a leader. */
+  readonly ledTerm: number;
+  readonly compacted: number;
 }
 
 export class EventList {
   /** Newest first. */
   readonly newest: ClusterEvent[] = [];
-  #conditions: ReadonlyMap<string, Condition> | undefined;
+  #state: State | undefined;
 
   poll(deps: ViewDeps, second: number): void {
-    const conditions = new Map(conditionsOf(deps));
-    const before = this.#conditions ?? conditions;
-    this.#conditions = conditions;
-    const add = (kind: ClusterEvent['kind'] | undefined, about: string) => {
-      if (kind !== undefined) this.newest.unshift({ second, kind, about });
-    };
-    for (const [key, { endEvent: ends, about }] of before) if (!conditions.has(key)) add(ends, about);
-    for (const [key, { startEvent: begins, about }] of conditions) if (!before.has(key)) add(begins, about);
+    // Until its publication is applied, a member replays the past, which would look like news.
+    if (!deps.background.publication.done) return;
+    const now = stateOf(deps, this.#state);
+    const before = this.#state ?? now;
+    this.#state = now;
+    for (const [id, { name }] of now.members) if (before.members.get(id)?.name !== name) this.#rename(id, name);
+    for (const [kind, about] of changesBetween(before, now)) this.newest.unshift({ second, kind, about });
     this.newest.splice(eventsMax);
+  }
+
+  /** Puts a member's name into the events from before its start. */
+  #rename(id: MemberId, name: string): void {
+    const hex = idToHex(id);
+    for (const [at, event] of this.newest.entries())
+      if (event.about === hex && event.kind !== 'compacted') this.newest[at] = { ...event, about: name };
   }
 }
 
-function* conditionsOf({
-  member,
-  members,
-  alarms,
-  store,
-}: Pick<ViewDeps, 'member' | 'members' | 'alarms' | 'store'>): Iterable<[key: string, fact: Condition]> {
-  const nameOf = (id: MemberId) => members.member(id)?.name || idToHex(id);
-  for (const { id, isLearner } of members.list()) {
-    yield [`member ${id}`, { about: nameOf(id), startEvent: 'added', endEvent: 'removed' }];
-    if (!isLearner) yield [`voter ${id}`, { about: nameOf(id), startEvent: 'votes' }];
+function stateOf({ member, members, alarms, store }: ViewDeps, before: State | undefined): State {
+  return {
+    members: new Map(members.list().map(({ id, name, isLearner }) => [id, { name: name || idToHex(id), isLearner }])),
+    alarms: new Set(alarms.list(AlarmType.NONE).map(({ alarm }) => AlarmType[alarm] ?? String(alarm))),
+    leader: member.leader,
+    ledTerm: member.leader === noMember ? (before?.ledTerm ?? 0) : member.term,
+    compacted: store.compactedRevision,
+  };
+}
+
+function* changesBetween(before: State, now: State): Iterable<readonly [kind: ClusterEvent['kind'], about: string]> {
+  for (const [id, { name }] of before.members) if (!now.members.has(id)) yield ['removed', name];
+  for (const alarm of before.alarms) if (!now.alarms.has(alarm)) yield ['disarmed', alarm];
+  for (const [id, { name, isLearner }] of now.members) {
+    const known = before.members.get(id);
+    if (known === undefined) yield ['added', name];
+    else if (known.isLearner && !isLearner) yield ['votes', name];
   }
-  if (member.leader === noMember) yield ['leaderless', { about: '', startEvent: 'leaderless' }];
-  else yield [`term ${member.term}`, { about: nameOf(member.leader), startEvent: 'leads' }];
-  for (const { alarm } of alarms.list(AlarmType.NONE))
-    yield [`alarm ${alarm}`, { about: AlarmType[alarm] ?? String(alarm), startEvent: 'alarm', endEvent: 'disarmed' }];
-  const compacted = store.compactedRevision;
-  if (compacted > 0) yield [`compacted ${compacted}`, { about: String(compacted), startEvent: 'compacted' }];
+  if (now.leader === noMember && before.leader !== noMember) yield ['leaderless', ''];
+  if (now.ledTerm !== before.ledTerm) yield ['leads', now.members.get(now.leader)?.name ?? idToHex(now.leader)];
+  for (const alarm of now.alarms) if (!before.alarms.has(alarm)) yield ['alarm', alarm];
+  if (now.compacted > before.compacted) yield ['compacted', String(now.compacted)];
 }

@@ -4,6 +4,7 @@ import type { Counters } from '../../base/metrics/counters.js';
 import type { LiveSettings } from '../../member/config/live-settings.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import type { LocalMember } from '../../member/local/local-member.js';
+import type { Publication } from '../../member/membership/publication.js';
 import type { AppendTimes } from '../../member/peers/append-times.js';
 import type { MemberApi } from '../../member/ports/member-api.js';
 import type { Mode } from '../../member/ports/mode.js';
@@ -22,6 +23,7 @@ export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'lea
   readonly summary: StateSummary;
   readonly hub: WatchHub;
   readonly repair: Pick<Repair, 'status'>;
+  readonly background: { readonly publication: Pick<Publication, 'done'> };
   readonly mode: Pick<Mode, 'current'>;
   readonly options: MemberOptions;
   readonly liveSettings: LiveSettings;

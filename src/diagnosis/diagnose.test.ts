@@ -157,13 +157,12 @@ test('a compaction is missing if many old revisions are kept and nobody drops th
 });
 
 test('once the space has been freed, only the alarm is left to disarm', () => {
-  const hasSpace = (compactRevision: number) => {
-    const members = [member(1, { database: database(1e6), revision: 100, vitals: { compactRevision } })];
-    return diagnose({ now, members, alarms: [{ member: '1', alarm: 'NOSPACE' }] }).some(
-      ({ values }) => values.hasRoom === 1,
-    );
-  };
-  deepEqual([hasSpace(99), hasSpace(100)], [false, true]);
+  const alarmed = (first: Partial<MemberState>) => kinds([first], { alarms: [{ member: '1', alarm: 'NOSPACE' }] });
+  deepEqual(
+    [8e8, 8e8 - 1].map((bytes) => alarmed({ database: database(bytes) })),
+    ['noSpace', 'alarmLeftOver'],
+  );
+  equal(alarmed({ database: { ...database(1e6), quotaBytes: 0 } }), 'noSpace', 'its quota is unknown');
 });
 
 test('the alarm NOSPACE is blamed on the disk if the database is far from its quota', () => {
@@ -201,7 +200,7 @@ test('a repair that lacks space is blamed on the disk, and so is its alarm', () 
     kinds([{ responds: false, repair }, { database: database(sizeBytes) }], {
       alarms: [{ member: '1', alarm: 'NOSPACE' }],
     });
-  deepEqual([found(3e7), found(1e9)], ['noSpare,repairNoSpace,diskWasFull', 'noSpare,repairNoSpace,noSpace']);
+  deepEqual([found(3e7), found(1e9)], ['noSpare,repairNoSpace,alarmOfAbsent', 'noSpare,repairNoSpace,noSpace']);
   equal(stepsWhenFull({ responds: false, repair }).includes('compaction --physical 12345'), true);
 });
 

@@ -38,7 +38,9 @@ export function quorumAmong(members: Members, eligible: Members): Quorum {
 export function quorumFindings(quorum: Quorum, members: Members): Finding[] {
   const { up, voters, needed } = quorum;
   const values = { up, all: voters, needed };
-  if (up < needed) return [broken('noQuorum', values)];
+  // A voter under repair runs, and has a finding of its own.
+  const missing = voters - up - members.filter(({ isLearner, repair }) => !isLearner && repair !== undefined).length;
+  if (up < needed) return [broken('noQuorum', { ...values, missing })];
   // Skip the warnings below if a history conflict already blocks writes.
   if (members.some(({ repair, isLearner }) => repair?.conflict && !isLearner)) return [];
   // Skip them too if the quorum depends on a voter with a stalled disk.

@@ -3,7 +3,8 @@
 import { shellCommand } from '../base/text/shell-word.js';
 import { broken, type Finding, risky } from './finding.js';
 import { canCommit } from './membership.js';
-import { type ClusterState, type Database, type MemberState, type Members, revisionOf } from './state.js';
+import { type ClusterState, type Database, type MemberState, type Members, namesOf, revisionOf } from './state.js';
+import type { Values } from './template.js';
 import { thresholds } from './thresholds.js';
 import { quotaUsedBytesOf, type Vitals } from './vitals.js';
 
@@ -11,9 +12,9 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
   const { members, alarms } = cluster;
   const revision = revisionOf(members);
   const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
-  const quota =
-    full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growthFindings(members, revision);
-  const hasDiskAlarm = (member: MemberState) => full.includes(member.id) && isDiskCause(member);
+  const short = full.length > 0 ? shortMembers(members, full) : [];
+  const quota = full.length > 0 ? alarmFindings(cluster, full, short) : growthFindings(members, revision);
+  const hasDiskAlarm = (member: MemberState) => short.includes(member) && !isMemoryCause(member);
   // Rejection of new keys is worth reporting only while other writes succeed.
   const acceptsUpdates = full.length === 0 && canCommit(members);
   return [
@@ -27,7 +28,7 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
         return isCause ? broken('diskRefuses', values) : risky('diskLow', values);
       }),
     ...members
-      .filter((each) => !(full.includes(each.id) && isMemoryCause(each)))
+      .filter((each) => !(short.includes(each) && isMemoryCause(each)))
       .flatMap((each) => memoryFindings(each, acceptsUpdates)),
     ...leaseFindings(members),
     ...members.flatMap(unusedSpaceFindings),
@@ -42,9 +43,11 @@ const quotaUsageOf = ({ database, vitals }: MemberState): Database | undefined =
 export const quotaShareOf = (database: Database | undefined): number =>
   database?.quotaBytes ? database.sizeBytes / database.quotaBytes : 0;
 
-/** Whether a NOSPACE alarm is due to a full disk rather than the quota. */
+const isNearQuota = (member: MemberState): boolean => quotaShareOf(quotaUsageOf(member)) >= thresholds.quotaShare;
+
+/** Whether a NOSPACE alarm is due to a full disk rather than the quota. A disk that only warns raises no alarm. */
 const isDiskCause = (member: MemberState): boolean =>
-  isDiskLow(member) && quotaShareOf(quotaUsageOf(member)) < thresholds.quotaShare;
+  isDiskLow(member) && (member.vitals?.diskPressure ?? pressure.low) >= pressure.low && !isNearQuota(member);
 
 /** The values of `quorate_memory_pressure` and `quorate_disk_pressure`. */
 const pressure = { warning: 1, low: 2, full: 3 } as const;
@@ -78,60 +81,83 @@ const memoryValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
   limitBytes: vitals.stateBudgetBytes ?? 0,
 });
 
-function alarmFinding(id: string, members: Members, revision: number): Finding {
-  const member = members.find((each) => each.id === id);
-  if (member !== undefined && isMemoryCause(member)) return broken('stateFull', memoryValues(member));
-  if (member !== undefined && isDiskCause(member)) return broken('diskFull', diskValues(member, revision));
+/** The voters whose memory or disk explains a NOSPACE alarm. Its own member may have recovered, or have left. */
+function shortMembers(members: Members, raiserIds: readonly string[]): Members {
+  const short = members.filter((each) => !each.isLearner && (isMemoryCause(each) || isDiskCause(each)));
+  const raisers = short.filter(({ id }) => raiserIds.includes(id));
+  return raisers.length > 0 || members.some(isNearQuota) ? raisers : short;
+}
+
+/** The member whose database is closest to its quota. */
+const fullestOf = (members: Members): MemberState | undefined =>
+  members
+    .filter(({ database }) => database !== undefined)
+    .toSorted((a, b) => quotaShareOf(quotaUsageOf(b)) - quotaShareOf(quotaUsageOf(a)))[0];
+
+/** Explains the NOSPACE alarms by the present figures, because an alarm records no cause and can outlast it. */
+function alarmFindings({ members, alarms }: ClusterState, raiserIds: readonly string[], short: Members): Finding[] {
+  const revision = revisionOf(members);
+  const shortages = short.map((member) =>
+    isMemoryCause(member)
+      ? broken('stateFull', memoryValues(member))
+      : broken('diskFull', diskValues(member, revision)),
+  );
+  const raisers = members.filter(({ id }) => raiserIds.includes(id));
+  const fullest = fullestOf(members);
+  const deletesWork = Number(canCommit(members) && alarms.every(({ alarm }) => alarm !== 'CORRUPT'));
+  const values = { ...quotaValues(fullest, revision), deletesWork };
+  const isExplained = short.length > 0 && raisers.every((member) => short.includes(member));
+  if (fullest !== undefined && isNearQuota(fullest) && !isExplained) return [broken('noSpace', values), ...shortages];
+  if (short.length > 0) return shortages;
+  // The dashboard has no figures of etcd members, and an older etcd reports its quota only as a metric.
+  const isUnmeasured = ({ responds, database, vitals }: MemberState) => responds && !database?.quotaBytes && !vitals;
+  if (fullest === undefined || raisers.some(isUnmeasured))
+    return [broken('noSpace', { ...quotaValues(undefined, revision), deletesWork })];
   // An unresponsive member has no metrics, but the other members' databases have about the same size.
-  const shares = members.flatMap((each) => (each.database ? quotaShareOf(quotaUsageOf(each)) : []));
-  if (member?.responds === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
-    return broken('diskWasFull', {
-      name: member.name,
-      dataBytes: Math.max(...members.map(({ database }) => database?.sizeBytes ?? 0)),
-    });
-  // The size in use includes the history, so it shows the size of the live data only after a compaction.
-  const isCompacted = members.some(({ vitals }) => (vitals?.compactRevision ?? 0) >= revision);
-  const isLiveData =
-    isCompacted &&
-    members.some(
-      ({ database }) =>
-        database && quotaShareOf({ ...database, sizeBytes: database.inUseBytes }) >= thresholds.quotaShare,
-    );
-  // Every member has space again, so only the alarm remains.
-  const hasRoom = isCompacted && shares.length === members.length && Math.max(...shares) < thresholds.quotaShare;
-  return broken('noSpace', {
-    name: member?.name ?? id,
-    revision: String(revision),
-    isLiveData: Number(isLiveData),
-    mayBeLiveData: Number(!isLiveData && !hasRoom),
-    hasRoom: Number(hasRoom),
-    isFull: Number(!hasRoom),
-  });
+  const absent = raisers.filter(({ responds }) => !responds);
+  if (absent.length === raisers.length && absent.length > 0)
+    return [broken('alarmOfAbsent', { ...values, name: namesOf(absent) })];
+  return [broken('alarmLeftOver', { ...values, isOfStranger: Number(raisers.length === 0) })];
+}
+
+function quotaValues(member: MemberState | undefined, revision: number): Values {
+  const { sizeBytes = 0, quotaBytes = 0 } = (member && quotaUsageOf(member)) ?? {};
+  return { name: member?.name ?? '', sizeBytes, quotaBytes, revision: String(revision), ...reclaimValues(member) };
+}
+
+/**
+ * Chooses how to free space. No metric has the size of the history, so it is estimated from the numbers of revisions
+ * and keys. If those are unknown, a compaction comes first, because it deletes no keys.
+ */
+function reclaimValues(member: MemberState | undefined): Values {
+  const { database, revision = Infinity, vitals: { compactRevision = 0, autoCompaction = 0 } = {} } = member ?? {};
+  const inUseShare = quotaShareOf(database && { ...database, sizeBytes: database.inUseBytes });
+  const isFragmented = member !== undefined && isNearQuota(member) && inUseShare < thresholds.quotaShare;
+  const oldRevisions = member && oldRevisionsOf(member);
+  const isCompacted = !isFragmented && compactRevision >= revision;
+  const hasFewRevisions = !isFragmented && !isCompacted && oldRevisions === 0;
+  const isLiveData = isCompacted || hasFewRevisions;
+  const compacts = !isFragmented && !isLiveData;
+  const hasHistory = compacts && oldRevisions !== undefined;
+  const facts = { isFragmented, isCompacted, hasFewRevisions, isLiveData, compacts, hasHistory };
+  const conditions = { ...facts, defragments: !isCompacted, mayAutoCompact: compacts && autoCompaction === 0 };
+  return Object.fromEntries(Object.entries(conditions).map(([name, holds]) => [name, Number(holds)]));
 }
 
 /** Reports a database that is near its quota, or soon will be. It names only the worst member, as all are similar. */
 function growthFindings(members: Members, revision: number): Finding[] {
-  const known = members.flatMap((member) =>
-    member.database === undefined ? [] : { member, ...member.database, ...quotaUsageOf(member) },
-  );
-  const valuesOf = ({ member, sizeBytes, quotaBytes }: (typeof known)[number]) => ({
-    name: member.name,
-    sizeBytes,
-    quotaBytes,
-    revision: String(revision),
-  });
-  const [fullest] = known.toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a));
-  if (fullest !== undefined && quotaShareOf(fullest) >= thresholds.quotaShare)
-    return [risky('nearlyFull', valuesOf(fullest))];
-  const [soonest] = known
-    .map((each) => {
-      const uncounted = (each.member.database?.sizeBytes ?? 0) - each.sizeBytes;
-      const sizes = each.member.recentSizes?.map((size) => (size === null ? null : size - uncounted));
-      return { ...each, seconds: secondsUntilFull(sizes ?? [], each.quotaBytes) };
+  const fullest = fullestOf(members);
+  if (fullest !== undefined && isNearQuota(fullest)) return [risky('nearlyFull', quotaValues(fullest, revision))];
+  const [soonest] = members
+    .map((member) => {
+      const { sizeBytes = 0, quotaBytes = 0 } = quotaUsageOf(member) ?? {};
+      const uncounted = (member.database?.sizeBytes ?? 0) - sizeBytes;
+      const sizes = member.recentSizes?.map((size) => (size === null ? null : size - uncounted));
+      return { member, leftSeconds: secondsUntilFull(sizes ?? [], quotaBytes) };
     })
-    .toSorted((a, b) => a.seconds - b.seconds);
-  const isSoon = soonest !== undefined && soonest.seconds < thresholds.fullWithinSeconds;
-  return isSoon ? [risky('filling', { ...valuesOf(soonest), leftSeconds: soonest.seconds })] : [];
+    .toSorted((a, b) => a.leftSeconds - b.leftSeconds);
+  if (soonest === undefined || soonest.leftSeconds >= thresholds.fullWithinSeconds) return [];
+  return [risky('filling', { ...quotaValues(soonest.member, revision), leftSeconds: soonest.leftSeconds })];
 }
 
 const stepSeconds = 15;

@@ -14,13 +14,19 @@ export interface Advice<Text extends string = string> {
   readonly title: Text;
   /** The impact on clients. */
   readonly text?: Text;
+  /** Further sentences, each omitted like a step if it does not hold. */
+  readonly more?: readonly { readonly text: Text; readonly needs: string }[];
   /** What to do. `needs` names one of the finding's values, and the step is omitted if that value is 0. */
   readonly steps: readonly { readonly text?: Text; readonly command?: string; readonly needs?: string }[];
   readonly variants?: { readonly [Each in Variant]?: Partial<Advice<Text>> };
 }
 
+/** Omits the sentences or steps whose condition does not hold. */
+export const applicable = <Part extends { readonly needs?: string }>(parts: readonly Part[], values: Values): Part[] =>
+  parts.filter(({ needs }) => needs === undefined || values[needs] !== 0);
+
 export const stepsOf = <Text extends string>({ steps }: Advice<Text>, values: Values): Advice<Text>['steps'] =>
-  steps.filter(({ needs }) => needs === undefined || values[needs] !== 0);
+  applicable(steps, values);
 
 /** How a program formats numbers. */
 export interface Units {

@@ -1,12 +1,12 @@
 /** Formats a finding as text, for `doctor`, `top` and the dashboard alike. */
 import { advice, postponedText } from './advice.js';
 import type { Finding } from './finding.js';
-import { type Advice, fillTemplate, formatValues, stepsOf, type Units, type Values } from './template.js';
+import { type Advice, applicable, fillTemplate, formatValues, stepsOf, type Units, type Values } from './template.js';
 
 type TextsIn<T> = T extends readonly (infer Step)[]
   ? TextsIn<Step>
   : {
-      [Key in keyof T]: Key extends 'title' | 'text' ? T[Key] : Key extends 'steps' ? TextsIn<T[Key]> : never;
+      [Key in keyof T]: Key extends 'title' | 'text' ? T[Key] : Key extends 'steps' | 'more' ? TextsIn<T[Key]> : never;
     }[keyof T];
 type Row = (typeof advice)[keyof typeof advice];
 type VariantsOf<T> = T extends { readonly variants: infer Variants } ? Variants[keyof Variants] : never;
@@ -38,10 +38,14 @@ export function wordingOf(finding: Finding, style: Style): Wording {
     })),
   );
   const blockedAt = steps.findIndex(({ command = '' }) => needsQuorum.test(command));
+  const sentences = [template.text, ...applicable(template.more ?? [], values).map(({ text }) => text)];
   const postponed = { text: format(postponedText, {}) };
   return {
     title: format(template.title, values),
-    text: format(template.text, values),
+    text: sentences
+      .map((text) => format(text, values))
+      .join(' ')
+      .trim(),
     steps: lacksQuorum && blockedAt >= 0 ? [...steps.slice(0, blockedAt), postponed] : steps,
   };
 }

@@ -2,10 +2,12 @@
 import { signal } from '@preact/signals';
 import { shortNames } from '../../src/base/text/short-names';
 import { visibleText } from '../../src/base/text/visible-text';
+import { isHealthy } from '../../src/diagnosis/membership';
+import { quorumOf } from '../../src/diagnosis/state';
 import { isReplica, quotaUsedBytesOf } from '../../src/diagnosis/vitals';
 import type { Member, View } from '../../src/http/ui-api/views';
 
-export { quorumOf } from '../../src/diagnosis/state';
+export { quorumOf };
 
 type Named = Pick<Member, 'name' | 'id'>;
 
@@ -32,6 +34,19 @@ export function shortenNames(members: readonly Named[]): void {
 
 export const votersAmong = (members: readonly Member[]): readonly Member[] =>
   members.filter(({ isLearner }) => !isLearner);
+export const respondingVoters = (members: readonly Member[]): readonly Member[] =>
+  votersAmong(members).filter(({ state }) => state !== 'silent');
+
+/** Counts the voters, and those that are up. As in `doctor`, a voter under repair is not, because it may not vote. */
+export function quorumIn(members: readonly Member[]) {
+  const voters = votersAmong(members);
+  const up = voters.filter(({ state, view }) =>
+    isHealthy({ responds: state !== 'silent', repair: view?.repair }),
+  ).length;
+  const needed = quorumOf(voters.length);
+  return { up, all: voters.length, needed, spare: up - needed };
+}
+
 /** The role of a member that does not lead. */
 export const followingRoleOf = ({ isLearner, view }: Member) =>
   isReplica(view) ? 'replica' : isLearner ? 'learner' : 'follower';

@@ -165,7 +165,6 @@ export const healthTexts = {
   'In the meantime, transfer leadership:': '在此之前，让其他成员担任领导者：',
   'Recent metrics': '最近的数据',
   '{about} became the leader.': '{about} 成为领导者。',
-  'The cluster had no leader.': '没有领导者。',
   '{about} was added.': '已添加 {about}。',
   '{about} was promoted.': '{about} 获得投票权。',
   '{about} was removed.': '已移除 {about}。',
@@ -195,9 +194,7 @@ export const healthTexts = {
   'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to. Then compact:':
     '删除会提高修订版本号，请随后运行 quoratectl doctor 获取要压缩到的修订版本，然后丢弃旧的修订版本：',
   'Reclaim the space:': '释放它们占用的空间：',
-  '{name} raised an alarm because its disk was full.': '{name} 因磁盘已满触发了告警。',
   'The cluster rejects writes, although the database is below its quota.': '数据库未达到配额，但集群拒绝写入。',
-  'Make sure that its disk has free space.': '请确保其磁盘有可用空间。',
   'The history of {name} conflicts with that of another member.': '{name} 的历史与其他成员冲突。',
   'It has stopped at revision {own}, and raises CORRUPT, so the cluster rejects writes. The others are at revision {others}. Each side may have acknowledged writes that the other lacks.':
     '它已停在修订版本 {own} 并触发 CORRUPT，因此集群拒绝写入。其他成员位于修订版本 {others}。双方都可能有对方缺少的已确认写入。',
@@ -546,19 +543,11 @@ export const healthTexts = {
     '先为每个成员保存快照。不一致的那个可能有其他成员缺少的写入。',
   'Then replace each member whose data is incorrect: see docs/how-to/recovery.md':
     '然后替换数据有误的成员：见 docs/how-to/recovery.md',
-  'Enough space has been freed since then, but the alarm does not end by itself.':
-    '此后已释放了足够的空间，但告警不会自动解除。',
   'Accept writes again:': '恢复写入：',
-  'The database of {name} is full. Reads and deletes still work. Compacting the history frees space.':
-    '{name} 的数据库已满。读取和删除仍可进行。压缩历史可以释放空间。',
-  'First delete keys that you no longer need, or raise --quota-backend-bytes on all members. Compaction frees only old revisions.':
-    '先删除不再需要的键，或在所有成员上调高 --quota-backend-bytes。压缩只释放旧的修订版本。',
   'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to.':
     '删除会使修订版本增加，请随后运行 quoratectl doctor 查看更新后的命令。',
   'The database of {name} is using {sizeBytes} of {quotaBytes}. Once the quota is reached, all writes are rejected.':
     '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。达到配额后，所有写入都会被拒绝。',
-  'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.':
-    '如果还不够，请删除不再需要的键并重复这些步骤，或在所有成员上调高 --quota-backend-bytes。',
   'Out of space in {leftSeconds}.': '{leftSeconds}后空间将用尽。',
   'The database of {name} is using {sizeBytes} of {quotaBytes}. The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.':
     '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。这是根据最近 30 秒估算的。达到配额后，所有写入都会被拒绝。',
@@ -581,4 +570,34 @@ export const healthTexts = {
     '使用成员列表的客户端和命令（例如带 --cluster 的命令）会连到其他成员，或者无法连接。',
   'Restart one member at a time with its own address in --advertise-client-urls and --listen-client-urls.':
     '逐个重启成员，并在 --advertise-client-urls 和 --listen-client-urls 中填写它自己的地址。',
+  'Raise --quota-backend-bytes on all members, or delete keys that you no longer need.':
+    '请在所有成员上调高 --quota-backend-bytes，或删除不再需要的键。',
+  'Compacting the history frees space.': '压缩历史可以释放空间。',
+  'There is no history to compact.': '没有可压缩的历史。',
+  'It has few revisions for its keys, so compacting alone may free nothing.':
+    '相对于键的数量，修订版本很少，仅靠压缩可能无法释放空间。',
+  'Defragmenting frees space.': '碎片整理可以释放空间。',
+  'The database of {name} is using {sizeBytes} of {quotaBytes}.':
+    '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。',
+  'Reads and deletes still work.': '读取和删除仍可进行。',
+  'Writes are rejected, because a NOSPACE alarm is still raised.': 'NOSPACE 告警尚未解除，写入被拒绝。',
+  'No member reports a shortage now.': '目前没有成员报告空间不足。',
+  'The alarm is from a member that is not in the cluster, as after a restore.':
+    '该告警来自不在集群中的成员，恢复备份后可能出现这种情况。',
+  'If it returns, a write is larger than the space that is left. Raise --quota-backend-bytes on all members.':
+    '如果告警再次出现，说明某次写入大于剩余空间。请在所有成员上调高 --quota-backend-bytes。',
+  '{name} raised the NOSPACE alarm, and does not report why.': '{name} 触发了 NOSPACE 告警，但未报告原因。',
+  'Make sure that it has free disk space and memory.': '请确保它有可用的磁盘空间和内存。',
+  alarm: '告警',
+  'Disarm the alarm': '解除告警',
+  'Raise the quota, or delete keys': '调高配额，或删除键',
+  degraded: '异常',
+  'Find the cause': '查明原因',
+  'Wait for the repairs to finish': '等待修复完成',
+  'The leader may still reach the others. If not, writes are blocked.':
+    '领导者可能仍能连接其他成员，否则写入会被阻塞。',
+  'Writes are not slowed, because they do not wait for it.': '写入无需等待它，因此不会变慢。',
+  'This member had no leader.': '此成员曾没有领导者。',
+  'This member has seen none since it started.': '此成员启动后尚未发生事件。',
+  'The cluster had no leader.': '没有领导者。',
 } as const;

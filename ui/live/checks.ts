@@ -194,7 +194,7 @@ function resourceChecks({ members, now }: ClusterState, fails: Fails): readonly 
       name: t('Free disk'),
       value: size(Math.min(...freeBytes)),
       limit: '',
-      isBad: fails('diskLow', 'diskRefuses', 'diskWaits', 'diskFull', 'diskWasFull', 'repairNoSpace'),
+      isBad: fails('diskLow', 'diskRefuses', 'diskWaits', 'diskFull', 'repairNoSpace'),
       about: t('A member needs space for a second copy of its database. Writes are rejected when the disk is full.'),
       command: 'df -h',
     },

@@ -1,46 +1,12 @@
 // Proves: each state of a cluster gets the right verdict and remedy, and the costliest trouble comes first.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-  type Cluster,
-  type Follower,
-  type Member,
-  type MetricName,
-  metricNames,
-  type Row,
-  type View,
-} from '../../src/http/ui-api/views';
-import { leaderAmong } from '../api/membership';
+import type { Follower, Member } from '../../src/http/ui-api/views';
 import { language, loadTranslations } from '../app/texts';
 import type { Verdict } from './findings/presentation';
-import { newestSecond, record, secondsShown } from './time-series';
-import { verdictOf } from './verdict';
+import { assess, type Reported, silent, up } from './fixtures/members';
+import { newestSecond, secondsShown } from './time-series';
 
-type Reported = Partial<View> & { readonly rows?: Partial<Record<MetricName, Row>> };
-
-/** A member with ID `n`, named like `m2`. By default it reports m1 as the leader. */
-function up(n: number, { rows, ...reported }: Reported = {}): Member {
-  const none = Object.fromEntries<Row>(metricNames.map((name) => [name, []])) as Record<MetricName, Row>;
-  const view: View = {
-    ...{ program: 'quorate', leader: '1', term: 2, committed: 10_000, applied: 10_000, revision: 77, followers: [] },
-    ...{ keys: 0, leases: 0, watchers: 0, sizeBytes: 100, inUseBytes: 100, quotaBytes: 1000 },
-    seconds: { ...none, ...rows, last: 0 },
-    minutes: { last: 0, sizeBytes: [], revision: [] },
-    ...reported,
-  };
-  return { ...silent(n), state: 'answers', isConnected: true, view };
-}
-
-const silent = (n: number): Member => ({
-  ...{
-    id: `${n}`,
-    name: `m${n}`,
-    isLearner: false,
-    clientUrls: [`http://m${n}:2379`],
-    peerUrls: [`http://m${n}:2380`],
-  },
-  ...{ state: 'silent', isConnected: false, view: null },
-});
 const learner = (member: Member): Member => ({ ...member, isLearner: true });
 const leaderless = (n: number) => up(n, { leader: null });
 const three = [up(1), up(2), up(3)];
@@ -51,33 +17,6 @@ const following = (own: Partial<Follower>): Reported => ({
 const hashed = (...hashes: number[]) => ({
   compared: { revision: 7, hashes: Object.fromEntries(hashes.map((hash, i) => [i + 1, hash])) },
 });
-
-/** The verdict on the page of m1. */
-function assess(members: readonly Member[], rest: Partial<Cluster> = {}, leaderlessSeconds = 0) {
-  // Time moves on far enough that the metrics of earlier tests are gone.
-  const last = newestSecond.value + 2 * secondsShown;
-  newestSecond.value = last;
-  for (const { id, view } of members) if (view !== null) record(id, { ...view, seconds: { ...view.seconds, last } });
-  const access = {
-    user: '',
-    isRoot: true,
-    login: 'none',
-    readable: [],
-    needsCertificate: false,
-    servesGrpc: true,
-  } as const;
-  const cluster = {
-    access,
-    clusterId: 'c',
-    seenFrom: '1',
-    hasUsers: false,
-    alarms: [],
-    compared: null,
-    members,
-    ...rest,
-  };
-  return verdictOf({ cluster, leader: leaderAmong(members), latency: undefined, leaderlessSeconds });
-}
 
 const commandsOf = ({ remedy }: Verdict) => remedy?.steps.flatMap(({ command }) => command ?? []) ?? [];
 
@@ -120,7 +59,9 @@ test('an election is waited for, but not for ever', () => {
 test('a member that reaches no other is cut off, unless it hears a leader', () => {
   for (const own of [up(1), leaderless(1)])
     equal(assess([own, silent(2), silent(3)]).title, 'm1 cannot reach any other member.');
-  equal(assess([up(1, { leader: '2' }), silent(2), silent(3)]).severity, 'warn');
+  const busy = (n: number) => ({ ...silent(n), isConnected: true });
+  equal(assess([up(1, { leader: '2' }), busy(2), silent(3)]).severity, 'warn');
+  equal(assess([up(1, { leader: '2' }), silent(2), silent(3)]).title, 'm1 cannot reach any other member.');
 });
 
 test('the only voter is not cut off when its learners are silent', () => {
@@ -149,7 +90,9 @@ test('the hash of a member that has left does not count', () => {
 });
 
 test('a full database is compacted, defragmented and disarmed, in this order', () => {
-  const found = assess(three, { alarms: [{ member: '2', alarm: 'NOSPACE' }] });
+  const found = assess([up(1), up(2, { sizeBytes: 990, inUseBytes: 990 }), up(3)], {
+    alarms: [{ member: '2', alarm: 'NOSPACE' }],
+  });
   deepEqual(commandsOf(found), ['quoratectl compaction 77', 'quoratectl defrag --cluster', 'quoratectl alarm disarm']);
 });
 

@@ -9,14 +9,16 @@ import type { ClusterState } from '../../src/diagnosis/state';
 import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
 import { duration, ms } from '../components/format';
-import { type Facts, type Note, noteOf, type Verdict } from './findings/presentation';
+import { asVerdict, type Facts, type Note, noteOf, type Verdict } from './findings/presentation';
 import { presenters, presentFinding } from './findings/presenters';
+import { membersUp } from './findings/quorum';
 import { stateOf } from './state';
 
 /** Finding kinds by impact, worst first. Unlisted kinds rank last. */
 const byCost: readonly Finding['kind'][] = [
-  ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
-  ...(['diskWaits', 'diskStalled', 'stateFull', 'stateRefuses', 'diskRefuses'] as const),
+  ...(['corrupt', 'diverged', 'splitData', 'otherData', 'noQuorum', 'noLeader'] as const),
+  ...(['diskFull', 'stateFull', 'noSpace', 'alarmOfAbsent', 'alarmLeftOver'] as const),
+  ...(['diskWaits', 'diskStalled', 'stateRefuses', 'diskRefuses'] as const),
   ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
   ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged', 'writesSetAside'] as const),
   ...([
@@ -32,7 +34,12 @@ const byCost: readonly Finding['kind'][] = [
   ] as const),
   ...(['backupLate', 'backupNeverWorked', 'backupFailing'] as const),
 ];
-const rankOf = ({ kind }: Finding): number => (byCost.includes(kind) ? byCost.indexOf(kind) : byCost.length);
+
+function rankOf({ kind }: Finding, { leader }: Facts): number {
+  // While the cluster has a leader, a member without one costs no more than one that is down.
+  const rank = byCost.indexOf(kind === 'noLeader' && leader !== undefined ? 'silent' : kind);
+  return rank < 0 ? byCost.length : rank;
+}
 
 export interface Assessment extends Verdict {
   readonly state: ClusterState;
@@ -42,9 +49,9 @@ export interface Assessment extends Verdict {
 
 export function verdictOf(facts: Facts): Assessment {
   const state = stateOf(facts.cluster, facts.leader);
-  const findings = diagnose(state).toSorted((a, b) => rankOf(a) - rankOf(b));
+  const findings = diagnose(state).toSorted((a, b) => rankOf(a, facts) - rankOf(b, facts));
   const verdicts = findings.map((each) => presentFinding(each, facts));
-  const first = verdicts.find((each) => each !== undefined) ?? healthy(facts);
+  const first = verdicts.find((each) => each !== undefined) ?? otherwise(findings, facts);
   const notes = findings.flatMap((finding, at): Note[] => {
     const verdict = verdicts[at];
     if (!(finding.kind in presenters)) return [noteOf(finding)];
@@ -54,6 +61,14 @@ export function verdictOf(facts: Facts): Assessment {
   const isNew = (note: Note, at: number) =>
     !isSame(first, note) && notes.findIndex((each) => isSame(each, note)) === at;
   return { ...first, state, findings, notes: notes.filter(isNew) };
+}
+
+/** The verdict if no finding has a presenter. Those that are only risky leave the cluster healthy. */
+function otherwise(findings: readonly Finding[], facts: Facts): Verdict {
+  const failure = findings.find(({ level }) => level === 'broken');
+  if (failure === undefined) return healthy(facts);
+  const keyMetric = membersUp(facts.cluster.members);
+  return asVerdict(noteOf(failure), { severity: 'warn', short: t('degraded'), keyMetric, todo: t('Find the cause') });
 }
 
 function healthy({ cluster, leader, latency }: Facts): Verdict {

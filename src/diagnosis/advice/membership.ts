@@ -30,7 +30,10 @@ export const membershipAdvice = {
   noQuorum: {
     title: 'No quorum. Writes are blocked.',
     text: 'Voters responding: {up} of {all}. A quorum needs {needed}.',
-    steps: [{ text: 'Start the missing members.' }, { text: 'If their disks are lost, see docs/how-to/recovery.md.' }],
+    steps: [
+      { needs: 'missing', text: 'Start the missing members.' },
+      { needs: 'missing', text: 'If their disks are lost, see docs/how-to/recovery.md.' },
+    ],
   },
   noSpare: { title: '{up} of {all} voting members are responding: one more failure will block writes.', steps: [] },
   neverStarted: {

@@ -10,48 +10,66 @@ const freeDiskSteps = [
   },
   ...shrinkDataSteps,
 ] as const;
-const compactSteps = [
-  { text: 'Compact the history:', command: 'quoratectl compaction {revision}' },
-  { text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
-] as const;
+/** The steps and sentences for a database near its quota. `reclaimValues` in `../space.ts` chooses among them. */
 const freeSpaceSteps = [
-  ...compactSteps,
+  { needs: 'isLiveData', text: 'Raise --quota-backend-bytes on all members, or delete keys that you no longer need.' },
   {
-    text: 'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.',
+    needs: 'isCompacted',
+    text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to.',
+  },
+  {
+    needs: 'hasFewRevisions',
+    text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to. Then compact:',
+    command: 'quoratectl compaction {revision}',
+  },
+  { needs: 'compacts', text: 'Compact the history:', command: 'quoratectl compaction {revision}' },
+  { needs: 'defragments', text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
+  {
+    needs: 'compacts',
+    text: 'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.',
   },
 ] as const;
+const whatFreesSpace = [
+  { needs: 'hasHistory', text: 'Compacting the history frees space.' },
+  { needs: 'isCompacted', text: 'There is no history to compact.' },
+  { needs: 'hasFewRevisions', text: 'It has few revisions for its keys, so compacting alone may free nothing.' },
+  { needs: 'isFragmented', text: 'Defragmenting frees space.' },
+] as const;
+const usage = { needs: 'quotaBytes', text: 'The database of {name} is using {sizeBytes} of {quotaBytes}.' } as const;
+const deletesWork = { needs: 'deletesWork', text: 'Reads and deletes still work.' } as const;
 
 export const spaceAdvice = {
   noSpace: {
     title: 'Out of space. Writes are rejected.',
-    text: 'The database of {name} is full. Reads and deletes still work. Compacting the history frees space.',
+    more: [usage, deletesWork, ...whatFreesSpace],
+    steps: [...freeSpaceSteps, acceptWritesStep],
+  },
+  alarmLeftOver: {
+    title: 'Writes are rejected, because a NOSPACE alarm is still raised.',
+    text: 'No member reports a shortage now.',
+    more: [
+      usage,
+      { needs: 'isOfStranger', text: 'The alarm is from a member that is not in the cluster, as after a restore.' },
+      deletesWork,
+    ],
     steps: [
-      {
-        needs: 'isLiveData',
-        text: 'First delete keys that you no longer need, or raise --quota-backend-bytes on all members. Compaction frees only old revisions.',
-      },
-      {
-        needs: 'isLiveData',
-        text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to.',
-      },
-      { needs: 'isFull', ...compactSteps[0] },
-      { needs: 'isFull', ...compactSteps[1] },
-      {
-        needs: 'mayBeLiveData',
-        text: 'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.',
-      },
-      { needs: 'hasRoom', text: 'Enough space has been freed since then, but the alarm does not end by itself.' },
       acceptWritesStep,
+      {
+        needs: 'quotaBytes',
+        text: 'If it returns, a write is larger than the space that is left. Raise --quota-backend-bytes on all members.',
+      },
     ],
   },
   nearlyFull: {
     title: 'Nearly out of space.',
     text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. Once the quota is reached, all writes are rejected.',
+    more: whatFreesSpace,
     steps: freeSpaceSteps,
   },
   filling: {
     title: 'Out of space in {leftSeconds}.',
     text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.',
+    more: whatFreesSpace,
     steps: freeSpaceSteps,
   },
   diskFull: {
@@ -59,10 +77,10 @@ export const spaceAdvice = {
     text: '{freeBytes} of {diskBytes} free. The cluster rejects writes.',
     steps: [...freeDiskSteps, disarmStep],
   },
-  diskWasFull: {
-    title: '{name} raised an alarm because its disk was full.',
+  alarmOfAbsent: {
+    title: '{name} raised the NOSPACE alarm, and does not report why.',
     text: 'The cluster rejects writes, although the database is below its quota.',
-    steps: [{ text: 'Make sure that its disk has free space.' }, disarmStep],
+    steps: [{ text: 'Make sure that it has free disk space and memory.' }, disarmStep],
   },
   diskLow: {
     title: 'The disk of {name} is nearly full.',

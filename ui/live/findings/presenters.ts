@@ -7,7 +7,7 @@ import { duration, size } from '../../components/format';
 import { corrupt, dataMismatch } from './data';
 import { asVerdict, type Facts, type FindingPresenter, noteOf, type Verdict } from './presentation';
 import { noLeader, noQuorum, silentMember } from './quorum';
-import { filling, nearlyFull, noSpace } from './space';
+import { alarmLeftOver, filling, nearlyFull, noSpace } from './space';
 import { lagging, slowDisk } from './speed';
 
 /** The words that make a verdict of a finding that needs nothing but its own values. */
@@ -35,6 +35,7 @@ export const presenters: { readonly [Kind in AdviceKind]?: FixedHeadline | Findi
   noQuorum,
   noLeader,
   noSpace,
+  alarmLeftOver,
   silent: silentMember,
   neverStarted: silentMember,
   slowDisk,
@@ -45,7 +46,7 @@ export const presenters: { readonly [Kind in AdviceKind]?: FixedHeadline | Findi
   noSpare: hidden,
   diskFull: { short: 'disk full', ...freeDisk },
   diskWaits: { short: 'disk full', ...freeDisk },
-  diskWasFull: { short: 'disk full', todo: freeDisk.todo, keyMetric: ['Database', 'dataBytes'] },
+  alarmOfAbsent: { short: 'alarm', todo: 'Check the disk of {name}', keyMetric: ['Database', 'sizeBytes'] },
   diskRefuses: { short: 'disk nearly full', ...freeDisk },
   stateHigh: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
   stateRefuses: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },

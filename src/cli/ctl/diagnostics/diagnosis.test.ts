@@ -134,10 +134,11 @@ test('nobody is told to delete data while half of the members could be right', (
 });
 
 test('alarms come with the way out', () => {
-  const [finding] = findingsIn(member(1, { errors: ['memberID:1  alarm:NOSPACE '] }));
+  const inUse = member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSize: 1.99e9, dbSizeInUse: 1.99e9 });
+  const [finding] = findingsIn(inUse);
   equal(
     finding?.text,
-    'Out of space. Writes are rejected. The database of m1 is full. Reads and deletes still work. Compacting the history frees space.',
+    'Out of space. Writes are rejected. The database of m1 is using 2.0 GB of 2.0 GB. Reads and deletes still work.',
   );
   const commands = [
     'Compact the history: quoratectl compaction 100',
@@ -148,13 +149,12 @@ test('alarms come with the way out', () => {
     'If that frees too little, delete keys that you no longer need, or raise --quota-backend-bytes on all members.';
   deepEqual(finding?.remedy, commands.toSpliced(2, 0, orDelete));
   // The size in use may be all history, so nobody is told to delete keys before a compaction.
-  const inUse = member(1, { errors: ['memberID:1  alarm:NOSPACE '], dbSize: 1.99e9, dbSizeInUse: 1.99e9 });
   for (const vitals of [{}, { compactRevision: 3 }])
     deepEqual(findingsIn({ ...inUse, vitals })[0]?.remedy, finding?.remedy);
   const [full] = findingsIn({ ...inUse, vitals: { compactRevision: 100 } });
-  match(full?.remedy[0] ?? '', /^First delete keys that you no longer need, or raise --quota-backend-bytes/);
+  match(full?.remedy[0] ?? '', /^Raise --quota-backend-bytes on all members, or delete keys/);
   match(full?.remedy[1] ?? '', /^Deleting raises the revision/);
-  deepEqual(full?.remedy.slice(2), commands);
+  deepEqual(full?.remedy.slice(2), commands.slice(2));
 });
 
 test('data that nobody may compare is named once', () => {

@@ -118,6 +118,11 @@ test('a member is not outvoted by another and its copy', () => {
   );
 });
 
+test('a replica is defragmented, but no other learner', () => {
+  const found = (isReplica: number) => kinds([{ isLearner: true, database: database(2e8, 1), vitals: { isReplica } }]);
+  deepEqual([found(0), found(1)], ['', 'twoMembers,unusedSpace']);
+});
+
 test('a limit of 0 is unknown', () => {
   equal(ofVitals({ ...disk(0, 0), residentBytes: 5, memoryLimitBytes: 0, openFds: 5, maxFds: 0 }), '');
 });

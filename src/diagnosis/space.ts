@@ -6,7 +6,7 @@ import { canCommit } from './membership.js';
 import { type ClusterState, type Database, type MemberState, type Members, namesOf, revisionOf } from './state.js';
 import type { Values } from './template.js';
 import { thresholds } from './thresholds.js';
-import { quotaUsedBytesOf, type Vitals } from './vitals.js';
+import { isReplica, quotaUsedBytesOf, type Vitals } from './vitals.js';
 
 export function spaceFindings(cluster: ClusterState): Finding[] {
   const { members, alarms } = cluster;
@@ -198,7 +198,10 @@ function diskValues({ name, vitals = {}, database, repair }: MemberState, revisi
   };
 }
 
-function unusedSpaceFindings({ name, endpoint, database }: MemberState): Finding[] {
+function unusedSpaceFindings(member: MemberState): Finding[] {
+  const { name, endpoint, database } = member;
+  // A learner rejects a defragmentation.
+  if (member.isLearner && !isReplica(member)) return [];
   const { sizeBytes = 0, inUseBytes = 0 } = database ?? {};
   const unusedBytes = sizeBytes - inUseBytes;
   if (sizeBytes <= thresholds.unusedFileBytes || unusedBytes <= sizeBytes * thresholds.unusedShare) return [];

@@ -53,7 +53,6 @@ export const clusterTexts = {
   '{name} will shut down, and its data directory cannot be reused.': '{name} 会自行停止，其数据无法再使用。',
   'Remove {name}': '移除 {name}',
   'It is a learner, so fault tolerance is not affected.': '它没有投票权，因此可容忍的故障数不变。',
-  'This is the last voting member. Removing it destroys the cluster.': '它是最后一个成员。集群将终止。',
   'Too few of the other members are responding. Writes will stop immediately.':
     '其余成员中应答的太少。写入会立即停止。',
   'Voting members left: {n}. One more failure will stop writes.':
@@ -175,4 +174,18 @@ export const clusterTexts = {
   'Replace IP with the address on which it should listen.': '请将 IP 替换为它应监听的地址。',
   'Add the TLS flags of the other members, with its own certificate.':
     '请加上其他成员所用的 TLS 参数，并使用它自己的证书。',
+  'This member is a learner, so this needs a voting member.': '此成员是学习者，因此这需要投票成员。',
+  'This member is a learner. With a password, it shows only the cluster status.':
+    '此成员是学习者。使用密码登录时，它只显示集群状态。',
+  'This member is a learner. It makes no changes, and its keys may be out of date.':
+    '此成员是学习者。它不能进行更改，其键也可能不是最新的。',
+  'Your login was checked only by this member. This session can only view the cluster status.':
+    '你的登录仅由此成员验证，本次会话只能查看集群状态。',
+  'Use quoratectl with a voting member.': '请使用 quoratectl 连接投票成员。',
+  'Open this page on a voting member:': '在投票成员上打开此页面：',
+  'The history is already compacted.': '历史已经压缩过了。',
+  'not started': '尚未启动',
+  'This is the last voting member, so it cannot be removed.': '这是最后一个投票成员，无法移除。',
+  '{key} (this key only)': '{key}（仅此键）',
+  'This page could not be loaded. Reload it when the member responds.': '无法加载此页面。请在成员恢复响应后重新加载。',
 } as const;

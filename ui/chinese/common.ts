@@ -99,8 +99,6 @@ export const commonTexts = {
   'Free disk': '磁盘剩余',
   Memory: '内存',
   'Switch user': '切换用户',
-  'You logged in while the cluster had no quorum. This session can only view the cluster status.':
-    '此成员在没有法定人数时单独验证了您的密码。这种登录只能查看集群状态。',
   'This page needs a quorum. It will load when the quorum is restored.': '此页面需要法定人数，恢复后会自动显示。',
   'Log in again': '重新登录',
   'View cluster status': '查看问题',

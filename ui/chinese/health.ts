@@ -580,8 +580,6 @@ export const healthTexts = {
   'The database of {name} is using {sizeBytes} of {quotaBytes}.':
     '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。',
   'Reads and deletes still work.': '读取和删除仍可进行。',
-  'Writes are rejected, because a NOSPACE alarm is still raised.': 'NOSPACE 告警尚未解除，写入被拒绝。',
-  'No member reports a shortage now.': '目前没有成员报告空间不足。',
   'The alarm is from a member that is not in the cluster, as after a restore.':
     '该告警来自不在集群中的成员，恢复备份后可能出现这种情况。',
   'If it returns, a write is larger than the space that is left. Raise --quota-backend-bytes on all members.':
@@ -599,5 +597,7 @@ export const healthTexts = {
   'Writes are not slowed, because they do not wait for it.': '写入无需等待它，因此不会变慢。',
   'This member had no leader.': '此成员曾没有领导者。',
   'This member has seen none since it started.': '此成员启动后尚未发生事件。',
-  'The cluster had no leader.': '没有领导者。',
+  "Writes are rejected by an alarm.": '写入因告警被拒绝。',
+  "NOSPACE is still raised, but no member reports a shortage now.": 'NOSPACE 告警尚未解除，但目前没有成员报告空间不足。',
+  "An alarm rejects writes until it is disarmed.": '告警解除之前，写入会被拒绝。',
 } as const;

@@ -54,6 +54,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   const used = fullest?.quotaBytes ? (quotaUsedBytesOf(fullest) / fullest.quotaBytes) * 100 : 0;
   const period = duration(recordedSeconds());
   return [
+    ...alarmChecks(cluster),
     ...presenceChecks(state),
     {
       name: t('Leader'),
@@ -134,6 +135,13 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
     ...resourceChecks(state, fails),
     ...backupChecks(state, fails),
   ];
+}
+
+/** Shown only during an alarm, which can outlast its cause while all other checks pass. */
+function alarmChecks({ alarms }: Cluster): readonly Check[] {
+  const value = [...new Set(alarms.map(({ alarm }) => alarm))].join(', ');
+  const about = t('An alarm rejects writes until it is disarmed.');
+  return value === '' ? [] : [{ name: t('Alarm'), value, limit: '', isBad: true, about }];
 }
 
 /** Shows the worst member. The limit does not apply to small files, so it is shown only beside a large one. */

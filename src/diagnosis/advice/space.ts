@@ -45,8 +45,8 @@ export const spaceAdvice = {
     steps: [...freeSpaceSteps, acceptWritesStep],
   },
   alarmLeftOver: {
-    title: 'Writes are rejected, because a NOSPACE alarm is still raised.',
-    text: 'No member reports a shortage now.',
+    title: 'Writes are rejected by an alarm.',
+    text: 'NOSPACE is still raised, but no member reports a shortage now.',
     more: [
       usage,
       { needs: 'isOfStranger', text: 'The alarm is from a member that is not in the cluster, as after a restore.' },

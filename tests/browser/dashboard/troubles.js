@@ -1,5 +1,5 @@
 /** What the first page says when something goes wrong with a real cluster. How long it took is printed, not judged. */
-import { equal } from 'node:assert/strict';
+import { doesNotMatch, equal } from 'node:assert/strict';
 import { closePage, openPage } from '../../harness/browser.js';
 import { clientOf } from './cluster.js';
 
@@ -44,6 +44,25 @@ export const troubles = {
     equal(await behind.nth(column.indexOf(name)).textContent(), '–');
     await troubled.start(leader);
     await page.goto(`${troubled.urls[other]}/ui/#/live`);
+    await page.getByRole('heading', { name: /^Healthy/ }).waitFor();
+    await closePage(page);
+  },
+
+  async 'a follower that still names its dead leader does not promise a quorum'(given) {
+    const { troubled } = given;
+    const leader = await troubled.leader();
+    const killed = [leader, (leader + 1) % 3];
+    const page = await pageOf(given, (leader + 2) % 3);
+    const said = await page.evaluateHandle(() => {
+      const texts = [];
+      const note = () => texts.push(document.querySelector('.verdict').textContent);
+      new MutationObserver(note).observe(document.body, { subtree: true, childList: true, characterData: true });
+      return texts;
+    });
+    await Promise.all(killed.map((i) => troubled.kill(i)));
+    await told(page, 'cannot reach any other member.', 'Open its dashboard:');
+    doesNotMatch((await said.jsonValue()).join(), /1 of 3 voting members/);
+    for (const i of killed) await troubled.start(i);
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();
     await closePage(page);
   },

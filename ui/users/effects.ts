@@ -2,7 +2,8 @@
 import { equalBytes } from '../../src/base/bytes';
 import { t } from '../app/texts';
 import type { Effect } from '../components/action';
-import { type Accounts, type Permission, shownAccess, shownRange } from './store';
+import { type Permission, shownName, shownRange } from './permission';
+import { type Accounts, shownAccess } from './store';
 
 const lineOf = (permission: Permission): string => `${shownAccess(permission.type)} ${shownRange(permission)}`;
 const obsolete = (): Effect => ({ text: t('Someone else has already changed this.'), isObsolete: true });
@@ -19,7 +20,7 @@ export const typeAfterGrant = (now: Accounts, role: string, asked: Permission): 
   heldOn(now, role, asked).every(({ type }) => type === asked.type) ? asked.type : 'READWRITE';
 
 function usersText({ users }: Accounts, role: string): string {
-  const names = users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name);
+  const names = users.filter(({ roles }) => roles.includes(role)).map(({ name }) => shownName(name));
   return names.length === 0
     ? t('No user has this role.')
     : t('Users with this role: {names}.', { names: names.join(', ') });
@@ -32,11 +33,11 @@ export const effects = {
     const items = role === 'root' ? [t('full access')] : (permissionsOf(now, role) ?? []).map(lineOf);
     if (items.length === 0) return { text: t('This role has no permissions.') };
     const text = isRevoked ? '{name} loses, unless another role grants it:' : '{name} gains:';
-    return { text: t(text, { name: user }), items };
+    return { text: t(text, { name: shownName(user) }), items };
   },
 
   deleteUser(now: Accounts, user: string): Effect {
-    const items = rolesOf(now, user);
+    const items = rolesOf(now, user)?.map(shownName);
     if (items === undefined) return obsolete();
     return { text: items.length === 0 ? t('This user has no roles.') : t('Roles of this user:'), items };
   },

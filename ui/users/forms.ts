@@ -4,11 +4,13 @@ import { equalBytes } from '../../src/base/bytes';
 import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { type ShellFlags, shellCommand, type Word } from '../../src/base/text/shell-word';
 import { fetchJson } from '../api/api';
+import { cluster } from '../api/cluster';
 import { t } from '../app/texts';
 import type { Effect } from '../components/action';
 import { type Confirmation, textIn } from '../components/confirmation';
 import { effects, typeAfterGrant } from './effects';
-import { type Accounts, type Permission, readAccounts, shownAccess, shownRange, typedRange, wireRange } from './store';
+import { type Permission, shownName, shownRange, typedRange } from './permission';
+import { type Accounts, readAccounts, shownAccess, wireRange } from './store';
 
 export interface Form extends Confirmation {
   /** The label of the button that opens the form. */
@@ -29,6 +31,9 @@ const effectOn = (known: Accounts, describe: (now: Accounts, form: FormData) => 
   const now = await readAccounts(known);
   return (form: FormData) => describe(now, form);
 };
+
+/** While authentication is enabled, the cluster rejects deleting the user root, or revoking its root role. */
+export const isProtected = (user: string): boolean => user === 'root' && cluster.value?.hasUsers === true;
 
 function newNameIn(form: FormData): string {
   const name = textIn(form, 'name');
@@ -53,10 +58,11 @@ export const userForms = {
   roles(known: Accounts, user: string): Form {
     // Choosing a role that the user already has revokes it.
     const isRevoked = (role: string) => known.users.some(({ name, roles }) => name === user && roles.includes(role));
-    const names = [...new Set([...known.roles.map(({ name }) => name), 'root'])];
+    const all = [...new Set([...known.roles.map(({ name }) => name), 'root'])];
+    const names = all.filter((role) => !(role === 'root' && isProtected(user)));
     return {
       button: t('Roles'),
-      title: t('Roles of {name}', { name: user }),
+      title: t('Roles of {name}', { name: shownName(user) }),
       consequence: t('The change applies to the next request from this user.'),
       command(form) {
         const role = textIn(form, 'role');
@@ -69,7 +75,10 @@ export const userForms = {
           label: t('Role'),
           options: [
             ['', t('Choose…')],
-            ...names.map((name) => [name, t(isRevoked(name) ? 'revoke {name}' : 'grant {name}', { name })] as const),
+            ...names.map(
+              (name) =>
+                [name, t(isRevoked(name) ? 'revoke {name}' : 'grant {name}', { name: shownName(name) })] as const,
+            ),
           ],
         },
       ],
@@ -88,7 +97,7 @@ export const userForms = {
 
   password: (name: string): Form => ({
     button: t('Password'),
-    title: t('Change the password of {name}', { name }),
+    title: t('Change the password of {name}', { name: shownName(name) }),
     consequence: t('All clients of this user must log in again.'),
     command: shellCommand('quoratectl user passwd', name),
     label: t('Change password'),
@@ -98,10 +107,10 @@ export const userForms = {
 
   remove: (known: Accounts, name: string): Form => ({
     button: t('Delete'),
-    title: t('Delete user {name}?', { name }),
+    title: t('Delete user {name}?', { name: shownName(name) }),
     consequence: t('Clients of this user lose access immediately. No keys are deleted.'),
     command: shellCommand('quoratectl user delete', name),
-    label: t('Delete {name}', { name }),
+    label: t('Delete {name}', { name: shownName(name) }),
     isDanger: true,
     readEffect: effectOn(known, (now) => effects.deleteUser(now, name)),
     run: () => fetchJson('v3/auth/user/delete', { name }),
@@ -128,7 +137,7 @@ export const roleForms = {
     const typeIn = (form: FormData) => typeAfterGrant(latest, name, askedIn(form));
     return {
       button: t('Grant'),
-      title: t('Grant a permission to {name}', { name }),
+      title: t('Grant a permission to {name}', { name: shownName(name) }),
       consequence: t('It applies to all users with this role. End the key with * to match a prefix.'),
       command: (form) =>
         shellCommand(
@@ -159,7 +168,9 @@ export const roleForms = {
   revoke: (known: Accounts, role: string, permission: Permission): Form => ({
     button: t('Revoke'),
     title: t('Revoke access to {range}?', { range: shownRange(permission) }),
-    consequence: t('Users with the role {role} lose access to these keys, unless another role grants it.', { role }),
+    consequence: t('Users with the role {role} lose access to these keys, unless another role grants it.', {
+      role: shownName(role),
+    }),
     command: shellCommand('quoratectl role revoke-permission', role, ...rangeWords(permission)),
     label: t('Revoke permission'),
     isDanger: true,
@@ -169,10 +180,10 @@ export const roleForms = {
 
   remove: (known: Accounts, role: string): Form => ({
     button: t('Delete'),
-    title: t('Delete role {role}?', { role }),
+    title: t('Delete role {role}?', { role: shownName(role) }),
     consequence: t('Users with this role lose its permissions.'),
     command: shellCommand('quoratectl role delete', role),
-    label: t('Delete {name}', { name: role }),
+    label: t('Delete {name}', { name: shownName(role) }),
     isDanger: true,
     readEffect: effectOn(known, (now) => effects.deleteRole(now, role)),
     run: () => fetchJson('v3/auth/role/delete', { role }),

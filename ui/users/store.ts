@@ -1,18 +1,11 @@
 /** Loads users and roles, and computes which keys they can access. */
 
-import { rangeEndOfPrefix } from '../../src/base/keys/range-ends';
 import { fetchJson } from '../api/api';
-import { binaryStringOf, bytesOf, fromBase64, shownKey, toBase64, typedKey } from '../api/bytes';
+import { fromBase64, toBase64 } from '../api/bytes';
 import { errorMessage } from '../api/errors';
 import { t } from '../app/texts';
 import { inParallel } from '../leases/in-parallel';
-
-export interface Permission {
-  readonly type: 'READ' | 'WRITE' | 'READWRITE';
-  readonly key: Uint8Array;
-  /** Empty for a single key; one zero byte for all keys from `key` on. */
-  readonly end: Uint8Array;
-}
+import { covers, type Permission } from './permission';
 
 export interface Accounts {
   /** It changes with each change of a user or a role. */
@@ -72,25 +65,6 @@ const permissionOf = ({ permType = 'READ', key = '', range_end: end = '' }: Perm
   end: fromBase64(end),
 });
 
-/** Formats a range: `app/…` for a prefix, and `a to b` otherwise. */
-export function shownRange({ key, end }: Permission): string {
-  const from = shownKey(key);
-  if (end.length === 0) return from;
-  if (toBase64(end) === toBase64(rangeEndOfPrefix(key))) return `${from}…`;
-  if (end.length === 1 && end[0] === 0)
-    return key.length === 1 && key[0] === 0 ? t('all keys') : t('all keys from {key} on', { key: from });
-  return `${from} – ${shownKey(end)}`;
-}
-
-/** Parses `app/…` as a prefix, and anything else as a single key. */
-export function typedRange(text: string): Pick<Permission, 'key' | 'end'> {
-  const isPrefix = /(…|\*|\.\.\.)$/.test(text);
-  const key = typedKey(text.replace(/(…|\*|\.\.\.)$/, ''));
-  // An empty key cannot be granted, so the range of all keys starts at the zero byte.
-  if (isPrefix && key.length === 0) return { key: new Uint8Array(1), end: new Uint8Array(1) };
-  return { key, end: isPrefix ? rangeEndOfPrefix(key) : new Uint8Array(0) };
-}
-
 export const wireRange = ({ key, end }: Pick<Permission, 'key' | 'end'>) => ({
   key: toBase64(key),
   range_end: toBase64(end),
@@ -105,14 +79,8 @@ export function roleThatAllows(
 ): string | undefined {
   const granted = users.find(({ name }) => name === user)?.roles ?? [];
   if (granted.includes('root')) return 'root';
-  const wanted = binaryStringOf(bytesOf(key));
   return roles.find(
     ({ name, permissions }) =>
-      granted.includes(name) && permissions.some((each) => each.type.includes(access) && covers(each, wanted)),
+      granted.includes(name) && permissions.some((each) => each.type.includes(access) && covers(each, key)),
   )?.name;
-}
-
-function covers(permission: Permission, wanted: string): boolean {
-  const [from, to] = [binaryStringOf(permission.key), binaryStringOf(permission.end)];
-  return to === '' ? wanted === from : from <= wanted && (to === '\0' || wanted < to);
 }

@@ -4,8 +4,8 @@ import { dashboardHeader } from '../../src/http/dashboard-requests';
 import type { Cluster, PageSettings, Startup } from '../../src/http/ui-api/views';
 import { checkAccess, logOut, mustLogIn, startLogin, token, wantsLogin } from '../app/session';
 import { t } from '../app/texts';
-import { canChange, isChange, offersChanges } from './can-change';
-import { ApiError, errorMessage, isDenial, NoChange } from './errors';
+import { isChange, isOnLearner, offersChanges } from './can-change';
+import { ApiError, errorMessage, isDenial, LearnerRejection, NoChange } from './errors';
 import { endPauses } from './pause';
 
 /** The API's base URL. It is relative to `.../ui/`, because a proxy may add a path prefix. */
@@ -58,7 +58,7 @@ async function requireChanges(signal: AbortSignal | undefined): Promise<void> {
   await readSettings(signal === undefined ? givenUp : AbortSignal.any([givenUp, signal])).catch((cause) => {
     throw givenUp.aborted ? new NoChange(t('The member did not respond.')) : cause;
   });
-  if (!canChange.value) throw new ApiError('the dashboard is read-only: the member was started without --ui=on');
+  if (!offersChanges.value) throw new ApiError('the dashboard is read-only: the member was started without --ui=on');
 }
 
 export async function send(path: string, body?: unknown, signal?: AbortSignal, more = {}): Promise<Response> {
@@ -90,6 +90,11 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
     await pause();
     return send(path, body, signal, more);
   }
+  if (reason.endsWith('not supported for learner')) {
+    isOnLearner.value = true;
+    if (mayBeStale(path, body)) return send(path, { ...body, serializable: true }, signal, more);
+    throw new LearnerRejection(t('This member is a learner, so this needs a voting member.'));
+  }
   // The user may have logged in since this request was sent.
   const isOld = sent !== token.value;
   // Any user may view the cluster, so a denial means that the certificate matches no user.
@@ -100,6 +105,10 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   if (!isOld && (isStranger || (isEnded && !isLimited))) mustLogIn.value = true;
   throw new ApiError(reason);
 }
+
+/** A range that sets `serializable` to false, instead of omitting it, prefers a stale response to none. */
+const mayBeStale = (path: string, body: unknown): body is object =>
+  path === 'v3/kv/range' && (body as { serializable?: boolean }).serializable === false;
 
 function noResponse(changes: boolean, cause: unknown): Error {
   startup.value = undefined;
@@ -161,15 +170,15 @@ function reasonIn(text: string): string {
 
 /** The login has a timeout, because a leader takes seconds to notice that it has lost its quorum. */
 const usualLogin = { 'Grpc-Metadata-Hasleader': 'true', 'Grpc-Timeout': '4S' };
-const withoutQuorum = /no leader|timed out|deadline exceeded|leader changed|not supported for learner/;
+const withoutQuorum = /no leader|timed out|deadline exceeded|leader changed/;
 
 /**
- * Logs in and returns a token. A normal login goes through Raft, so without a quorum the member checks the password
- * locally.
+ * Logs in and returns a token. A normal login goes through Raft, so a learner, or a member without a quorum,
+ * checks the password locally.
  */
 async function tokenFor(account: { readonly name: string; readonly password: string }): Promise<string> {
   const response = await send('v3/auth/authenticate', account, undefined, usualLogin).catch((cause) => {
-    if (cause instanceof ApiError && withoutQuorum.test(cause.message))
+    if (cause instanceof LearnerRejection || (cause instanceof ApiError && withoutQuorum.test(cause.message)))
       return send('v3/auth/authenticate-locally', account);
     throw cause;
   });

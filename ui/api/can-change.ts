@@ -2,10 +2,12 @@
 import { computed, signal } from '@preact/signals';
 
 export const offersChanges = signal<boolean | undefined>(undefined);
+/** Whether this page's member is a learner and no read replica. It then serves only its status and stale reads. */
+export const isOnLearner = signal(false);
 /** False until the member has confirmed it. */
-export const canChange = computed(() => offersChanges.value === true);
-/** True once the member has said that it offers none. */
-export const isReadOnly = computed(() => offersChanges.value === false);
+export const canChange = computed(() => offersChanges.value === true && !isOnLearner.value);
+/** True once the member has said that it offers none, unless `--ui=on` would not help. */
+export const isReadOnly = computed(() => offersChanges.value === false && !isOnLearner.value);
 
 const reads =
   /\/(range|watch|timetolive|leases|list|get|status|hashkv|snapshot|writes|revision-at|authenticate(-locally)?)$/;

@@ -4,9 +4,11 @@ import type { Cluster, Member } from '../../src/http/ui-api/views';
 import { checkAccess, mustLogIn } from '../app/session';
 import { mayBecomeSlow } from '../live/syncs';
 import { newestSecond, newSeconds, record } from '../live/time-series';
+import { requestFor } from './added-members';
 import { fetchJson, readSettings } from './api';
+import { isOnLearner } from './can-change';
 import { ApiError } from './errors';
-import { leaderAmong, shortenNames, viewsOf } from './membership';
+import { followingRoleOf, leaderAmong, shortenNames, viewsOf } from './membership';
 import { endPauses, pauseFor } from './pause';
 
 /** The latest cluster state, with members sorted by name. */
@@ -86,7 +88,8 @@ async function poll(): Promise<void> {
     const members = found.members
       .map(withGracePeriod)
       .toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
-    shortenNames(members);
+    shortenNames(members.map((member) => ({ ...member, name: member.name || (requestFor(member)?.name ?? '') })));
+    isOnLearner.value = members.some((each) => each.id === found.seenFrom && followingRoleOf(each) === 'learner');
     cluster.value = { ...found, members };
     if (connectionLoss.value !== undefined || isPaused.value) endPauses();
     connectionLoss.value = undefined;

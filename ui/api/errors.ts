@@ -3,6 +3,9 @@
 /** An error response from the member. */
 export class ApiError extends Error {}
 
+/** The member is a learner, which does not serve this request. */
+export class LearnerRejection extends ApiError {}
+
 /** The member did not respond to a read, such as the one that precedes each change. */
 export class NoChange extends Error {}
 

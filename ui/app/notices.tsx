@@ -2,15 +2,16 @@
 import type { Signal } from '@preact/signals';
 import type { Startup } from '../../src/http/ui-api/views';
 import { startup } from '../api/api';
-import { isReadOnly } from '../api/can-change';
+import { isOnLearner, isReadOnly } from '../api/can-change';
 import { cluster, connectionLoss, isRemoved } from '../api/cluster';
 import { clock } from '../components/format';
-import { dashboardUrlOf, MemberLink } from '../components/member-link';
+import { dashboardUrlOf, MemberLink, VoterLinks } from '../components/member-link';
 import { verdict } from '../live/facts';
 import type { Page } from './pages';
 import { linkTo, route } from './route';
 import { interruptedJob, reloadCause } from './session';
 import { t } from './texts';
+import { isUnavailable, LogInAgain, localLoginText, mayLogInFully } from './unavailable';
 
 export function Notices({ page }: { page: Page | undefined }) {
   return (
@@ -18,11 +19,29 @@ export function Notices({ page }: { page: Page | undefined }) {
       <Dismissible cause={reloadCause} text={t('You have lost a permission, so this tab was cleared.')} />
       <InterruptedJob />
       <ProblemNotice isLive={page?.id === 'live'} />
-      {page?.hasActions && isReadOnly.value && (
-        <p class="notice quiet read-only">{t('Read-only. To make changes here, start the member with --ui=on.')}</p>
-      )}
+      {page !== undefined && <LimitNotice page={page} />}
     </>
   );
+}
+
+/** Says why a page omits its buttons. */
+function LimitNotice({ page }: { page: Page }) {
+  if (page.hasActions && isReadOnly.value)
+    return <p class="notice quiet read-only">{t('Read-only. To make changes here, start the member with --ui=on.')}</p>;
+  if (isUnavailable(page) || !(page.hasActions || page.id === 'keys')) return null;
+  if (isOnLearner.value)
+    return (
+      <p class="notice quiet read-only">
+        {t('This member is a learner. It makes no changes, and its keys may be out of date.')}
+        <VoterLinks />
+      </p>
+    );
+  return mayLogInFully() ? (
+    <p class="notice quiet read-only">
+      {localLoginText()}
+      <LogInAgain />
+    </p>
+  ) : null;
 }
 
 export const InterruptedJob = () => (

@@ -1,6 +1,8 @@
 import type { Member } from '../../src/http/ui-api/views';
 import { cluster } from '../api/cluster';
-import { fullNameOf, nameOf } from '../api/membership';
+import { fullNameOf, nameOf, respondingVoters } from '../api/membership';
+import { linkTo, route } from '../app/route';
+import { t } from '../app/texts';
 import { isLocal, isOnThisMachine } from './connection';
 
 /** Undefined for etcd, which has no dashboard, and for a member whose URLs may lead somewhere else. */
@@ -24,6 +26,19 @@ export function MemberLink({ member, hash = '' }: { member: Member; hash?: strin
     <a href={url + hash}>
       <MemberName member={member} />
     </a>
+  );
+}
+
+/** Links to this page on the voters. Members that run etcd have no dashboard. */
+export function VoterLinks() {
+  const voters = respondingVoters(cluster.value?.members ?? []).filter((each) => dashboardUrlOf(each) !== undefined);
+  return (
+    <span class="others">
+      {voters.length === 0 ? t('Use quoratectl with a voting member.') : t('Open this page on a voting member:')}
+      {voters.map((member) => (
+        <MemberLink key={member.id} member={member} hash={linkTo(route.value.page, route.value.param)} />
+      ))}
+    </span>
   );
 }
 

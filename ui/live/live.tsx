@@ -34,6 +34,7 @@ export function Live() {
           <Notes notes={found.notes} isOpen={found.remedy === undefined} />
           <Space />
           <Checks found={checksOf(cluster.value, leader.value, found)} isUnhealthy={found.severity !== 'ok'} />
+          <a href={linkTo('members', 'events')}>{t('Events')}</a>
         </aside>
       </div>
     </>

@@ -76,7 +76,7 @@ function laneOf(member: Member, leader: Member | undefined, hasWrite: boolean): 
   const { id, name, state, view } = member;
   const shared = {
     id,
-    name: name ? nameOf(member) : id.slice(0, 8),
+    name: nameOf(member) === id ? id.slice(0, 8) : nameOf(member),
     fullName: name || id,
     bar: undefined,
     answeredMs: undefined,

@@ -4,7 +4,9 @@ import { shellCommand } from '../../src/base/text/shell-word';
 import type { View } from '../../src/http/ui-api/views';
 import { canManage, isRoot } from '../api/access';
 import { fetchJson } from '../api/api';
+import { isOnLearner } from '../api/can-change';
 import { cluster, ownMember } from '../api/cluster';
+import { errorMessage } from '../api/errors';
 import { decimalOf } from '../api/ids';
 import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
@@ -27,6 +29,8 @@ interface Action {
 }
 
 const hasFullLogin = (): boolean => cluster.value?.access.login !== 'local';
+/** A learner cannot confirm that its snapshot is up to date. */
+const mayDownload = (): boolean => isRoot.value && hasFullLogin() && !isOnLearner.value;
 const mayAct = (): boolean => canManage.value && hasQuorum.value;
 
 export function Maintenance() {
@@ -58,7 +62,7 @@ export function Maintenance() {
               <p class="quiet">{about}</p>
             </div>
             <Command text={command} />
-            {(onlyReads ? isRoot.value && hasFullLogin() : mayAct()) && action !== undefined && (
+            {(onlyReads ? mayDownload() : mayAct()) && action !== undefined && (
               <button type="button" onClick={() => showConfirmation(action)}>
                 {action.label}…
               </button>
@@ -108,7 +112,12 @@ function File({ sizeBytes, inUseBytes, quotaBytes, vitals }: View) {
 }
 
 async function compact(revision: number): Promise<string> {
-  await fetchJson('v3/kv/compaction', { revision: String(revision) });
+  try {
+    await fetchJson('v3/kv/compaction', { revision: String(revision) });
+  } catch (cause) {
+    if (errorMessage(cause).endsWith('has been compacted')) return t('The history is already compacted.');
+    throw cause;
+  }
   return t('Compacted the history before revision {n}.', { n: whole(revision) });
 }
 

@@ -4,36 +4,18 @@ import { shellCommand } from '../../src/base/text/shell-word';
 import { visibleText } from '../../src/base/text/visible-text';
 import { checkLearnerLimit, limitForNewMember, unknownLimitNames } from '../../src/cluster/replica-limit';
 import type { Member } from '../../src/http/ui-api/views';
+import { listedNameOf, type NewMember, requested, requestFor } from '../api/added-members';
 import { fetchJson } from '../api/api';
 import { cluster } from '../api/cluster';
-import { sharedSignal } from '../app/storage';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { useSubmission } from '../components/submission';
 import { TextInput } from '../components/text-input';
 import { defaultClientUrlOf, isMemberUrl, isMoreOpen, listenUrlOf } from './new-member-urls';
 
-/** What the cluster does not know of a new member until it has started. */
-interface NewMember {
-  readonly name: string;
-  readonly peerUrl: string;
-  readonly clientUrl: string;
-  readonly learnersMax: number;
-  /** The members whose `--max-learners` could not be compared. */
-  readonly unchecked: string;
-}
-
 const [typedName, typedPeerUrl, typedClientUrl] = [signal(''), signal('http://'), signal('')];
-/** A list of `NewMember`. Each is stored before it is added, because the response may be lost. */
-const requested = sharedSignal('quorate.new-members');
-
-function requestFor({ name, peerUrls }: Member): NewMember | undefined {
-  const all: readonly NewMember[] = JSON.parse(requested.value || '[]');
-  return name === '' ? all.find(({ peerUrl }) => peerUrls.includes(peerUrl)) : undefined;
-}
 
 const unstartedAmong = (members: readonly Member[]) => members.flatMap((member) => requestFor(member) ?? []);
-const listedNameOf = (member: Member): string => member.name || (requestFor(member)?.name ?? member.id);
 
 function checkName(name: string, taken: readonly string[]): void {
   if (/^\s|\s$|[,=]/.test(name))

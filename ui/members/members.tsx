@@ -5,11 +5,13 @@ import { visibleText } from '../../src/base/text/visible-text';
 import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage, isRoot } from '../api/access';
+import { listedNameOf } from '../api/added-members';
 import { fetchJson } from '../api/api';
 import { cluster, leader, removedId } from '../api/cluster';
 import { decimalOf } from '../api/ids';
-import { followingRoleOf, fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
+import { followingRoleOf, nameOf, quorumIn, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
+import type { Effect } from '../components/action';
 import { type Confirmation, showConfirmation } from '../components/confirmation';
 import { size, whole, withMs } from '../components/format';
 import { dashboardUrlOf, MemberLink, MemberName } from '../components/member-link';
@@ -27,9 +29,9 @@ function facts(): readonly Fact[] {
     const n = lagText(followerOf(member), leader.value);
     return n === '–' ? n : t('{n} writes', { n });
   };
-  const isShortened = cluster.value?.members.some((member) => nameOf(member) !== fullNameOf(member));
+  const isShortened = cluster.value?.members.some((member) => nameOf(member) !== listedNameOf(member));
   return [
-    ...(isShortened ? [[t('Name'), (member) => visibleText(fullNameOf(member)), true] satisfies Fact] : []),
+    ...(isShortened ? [[t('Name'), (member) => visibleText(listedNameOf(member)), true] satisfies Fact] : []),
     [t('Role'), (member) => roleOf(member)],
     [t('Behind the leader'), behind],
     [t('Response time'), (member) => withMs(isSilent(member) ? null : (followerOf(member)?.answerP50 ?? null))],
@@ -65,16 +67,14 @@ function partOf(bytes: number | undefined, allBytes = 0): string {
 
 function roleOf(member: Member): string {
   if ((member.repair ?? member.view?.repair) !== undefined) return t('repairing');
-  if (isSilent(member)) return t('not responding');
+  if (isSilent(member)) return t(member.name === '' ? 'not started' : 'not responding');
   return t(member.id === leader.value?.id ? 'leader' : followingRoleOf(member));
 }
 
 export function Members() {
   const members = cluster.value?.members ?? [];
-  const voters = votersAmong(members);
-  const quorum = quorumOf(voters.length);
-  const up = voters.filter((member) => !isSilent(member)).length;
-  const counts = { quorum, n: voters.length, up, spare: up - quorum };
+  const { up, all, needed: quorum, spare } = quorumIn(members);
+  const counts = { quorum, n: all, up, spare };
   return (
     <div class="page">
       <header>
@@ -83,7 +83,7 @@ export function Members() {
           {up < quorum
             ? t('A quorum needs {quorum} of {n} members, but only {up} can be reached from this member.', counts)
             : t('A quorum needs {quorum} of {n} members. {spare} more can fail.', counts)}
-          {voters.length < members.length && ` ${t('Replicas and other learners do not count toward the quorum.')}`}
+          {all < members.length && ` ${t('Replicas and other learners do not count toward the quorum.')}`}
         </span>
       </header>
       <div class="scroll">
@@ -170,8 +170,10 @@ function actionsFor(member: Member): readonly Confirmation[] {
       label: t('Make {name} the leader', { name }),
       run: () => fetchJson('v3/maintenance/transfer-leadership', { targetID: decimalOf(id) }),
     });
+  // The cluster rejects the removal of its only voter.
+  if (!isLearner && votersAmong(cluster.value?.members ?? []).length === 1) return found;
   found.push({
-    title: t('Remove {name} from the cluster?', { name: visibleText(fullNameOf(member)) }),
+    title: t('Remove {name} from the cluster?', { name: visibleText(listedNameOf(member)) }),
     consequence: [
       t('{name} will shut down, and its data directory cannot be reused.', { name }),
       ...(id === cluster.value?.seenFrom
@@ -182,7 +184,7 @@ function actionsFor(member: Member): readonly Confirmation[] {
     label: t('Remove {name}', { name }),
     isDanger: true,
     async readEffect() {
-      const effect = { text: afterRemoval(member) };
+      const effect = afterRemoval(member);
       return () => effect;
     },
     async run() {
@@ -194,12 +196,11 @@ function actionsFor(member: Member): readonly Confirmation[] {
 }
 
 /** Describes the fault tolerance after removing a member, based on the members that are responding now. */
-function afterRemoval({ id, isLearner }: Member): string {
-  if (isLearner) return t('It is a learner, so fault tolerance is not affected.');
-  const rest = votersAmong(cluster.value?.members ?? []).filter((each) => each.id !== id);
-  const spare = rest.filter((member) => !isSilent(member)).length - quorumOf(rest.length);
-  if (rest.length === 0) return t('This is the last voting member. Removing it destroys the cluster.');
-  if (spare < 0) return t('Too few of the other members are responding. Writes will stop immediately.');
-  if (spare === 0) return t('Voting members left: {n}. One more failure will stop writes.', { n: rest.length });
-  return t('Voting members left: {n}, of which {spare} can fail.', { n: rest.length, spare });
+function afterRemoval({ id, isLearner }: Member): Effect {
+  if (isLearner) return { text: t('It is a learner, so fault tolerance is not affected.') };
+  const { all: n, spare } = quorumIn((cluster.value?.members ?? []).filter((each) => each.id !== id));
+  if (n === 0) return { text: t('This is the last voting member, so it cannot be removed.'), isObsolete: true };
+  if (spare < 0) return { text: t('Too few of the other members are responding. Writes will stop immediately.') };
+  if (spare === 0) return { text: t('Voting members left: {n}. One more failure will stop writes.', { n }) };
+  return { text: t('Voting members left: {n}, of which {spare} can fail.', { n, spare }) };
 }

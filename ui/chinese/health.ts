@@ -597,7 +597,8 @@ export const healthTexts = {
   'Writes are not slowed, because they do not wait for it.': '写入无需等待它，因此不会变慢。',
   'This member had no leader.': '此成员曾没有领导者。',
   'This member has seen none since it started.': '此成员启动后尚未发生事件。',
-  "Writes are rejected by an alarm.": '写入因告警被拒绝。',
-  "NOSPACE is still raised, but no member reports a shortage now.": 'NOSPACE 告警尚未解除，但目前没有成员报告空间不足。',
-  "An alarm rejects writes until it is disarmed.": '告警解除之前，写入会被拒绝。',
+  'Writes are rejected by an alarm.': '写入因告警被拒绝。',
+  'NOSPACE is still raised, but no member reports a shortage now.':
+    'NOSPACE 告警尚未解除，但目前没有成员报告空间不足。',
+  'An alarm rejects writes until it is disarmed.': '告警解除之前，写入会被拒绝。',
 } as const;

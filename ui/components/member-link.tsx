@@ -31,12 +31,13 @@ export function MemberLink({ member, hash = '' }: { member: Member; hash?: strin
 
 /** Links to this page on the voters. Members that run etcd have no dashboard. */
 export function VoterLinks() {
+  const { page, param, option } = route.value;
   const voters = respondingVoters(cluster.value?.members ?? []).filter((each) => dashboardUrlOf(each) !== undefined);
   return (
     <span class="others">
       {voters.length === 0 ? t('Use quoratectl with a voting member.') : t('Open this page on a voting member:')}
       {voters.map((member) => (
-        <MemberLink key={member.id} member={member} hash={linkTo(route.value.page, route.value.param)} />
+        <MemberLink key={member.id} member={member} hash={linkTo(page, param, option)} />
       ))}
     </span>
   );

@@ -5,6 +5,7 @@ import { visibleText } from '../../base/text/visible-text.js';
 import type { Caller } from '../../client/caller.js';
 import { EtcdError, isTooLarge } from '../../client/errors.js';
 import { CompareCompareTarget, kvService, type RequestOp, type TxnRequest } from '../../gen/api.js';
+import { batchKeysMax, uncaching } from './bulk/txn-steps.js';
 import { exitCode, Failure, goErrorText } from './failure.js';
 
 export interface Write {
@@ -32,11 +33,10 @@ export class BatchWriter {
   #writesMax: number;
   #bytesMax: number;
 
-  /** `writesMax` defaults to the server's limit of 128 operations per transaction, minus one for nesting. */
   constructor(
     caller: Pick<Caller, 'call'>,
     onResult: (write: Write, outcome: WriteOutcome) => void,
-    writesMax = 127,
+    writesMax = batchKeysMax,
     bytesMax = 1 << 20,
   ) {
     this.#bytesMax = bytesMax;
@@ -65,10 +65,9 @@ export class BatchWriter {
     if (first === undefined) return;
     if (batch.length === 1) return this.#onResult(first, await this.#sendOne(first));
     try {
-      const success = batch.map((write) =>
-        write.modRevision === undefined && !write.sparesLeased ? opOf(write) : { requestTxn: txnOf(write) },
-      );
-      const { responses } = await this.#caller.call(kvService.txn, { success });
+      const compare = batch.filter(isConditional).map(({ key }) => uncaching({ key }));
+      const success = batch.map((write) => (isConditional(write) ? { requestTxn: txnOf(write) } : opOf(write)));
+      const { responses } = await this.#caller.call(kvService.txn, { compare, success });
       for (const [i, write] of batch.entries())
         this.#onResult(write, responses[i]?.responseTxn?.succeeded === false ? 'conflict' : 'written');
     } catch (cause) {
@@ -114,7 +113,10 @@ export class BatchWriter {
 }
 
 const bytesOf = ({ key, put, unless }: Write): number =>
-  32 + 2 * key.length + (unless?.length ?? 0) + (put?.value.length ?? 0);
+  48 + 3 * key.length + (unless?.length ?? 0) + (put?.value.length ?? 0);
+
+const isConditional = ({ modRevision, sparesLeased = false }: Write): boolean =>
+  modRevision !== undefined || sparesLeased;
 
 const opOf = ({ key, put }: Write): Init<RequestOp> =>
   put === undefined ? { requestDeleteRange: { key } } : { requestPut: { key, ...put } };

@@ -57,7 +57,7 @@ function prefixesOf(key: string, lengthMin = 1): string[] {
 
 export class IndexFinder {
   /** False once the endpoint has shown that it lacks the service. */
-  asksMember = true;
+  #asksMember = true;
   readonly #calls: IndexCalls;
   readonly #prefixLengthMax: number;
   readonly #denied = new Set<string>();
@@ -72,10 +72,10 @@ export class IndexFinder {
   /** A prefix that is missing from the result had no index at some time during the call. */
   async find(keys: readonly Bytes[]): Promise<Findings> {
     try {
-      if (this.asksMember) return await this.#ask(keys);
+      if (this.#asksMember) return await this.#ask(keys);
     } catch (cause) {
       if ((cause as { readonly code?: unknown }).code !== grpcCode.unimplemented) throw cause;
-      this.asksMember = false;
+      this.#asksMember = false;
     }
     return this.#search([...new Set(keys.map((key) => keyChars(key.subarray(0, this.#prefixLengthMax))))].sort());
   }

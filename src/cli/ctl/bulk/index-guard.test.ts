@@ -4,11 +4,13 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../../../base/bytes.js';
 import { tokenValue } from '../../../base/keys/index-keys.js';
+import { EtcdError } from '../../../client/errors.js';
 import { tokenKeyOf } from '../../../diagnosis/indexes.js';
 import { indexesService, kvService } from '../../../gen/api.js';
 import { BatchWriter } from '../batch-writer.js';
 import { forSeedsInTurn, ModelCluster } from './fixtures/model-cluster.js';
 import { IndexGuard } from './index-guard.js';
+import { batchKeysMax } from './txn-steps.js';
 
 const tokenOf = (collection: string) => text(tokenKeyOf(collection));
 const put = (key: string, value = '{}') => ({ key: utf8(key), put: { value: utf8(value) } });
@@ -133,17 +135,32 @@ test('a mark without a token counts only together with an entry', async () => {
   }
 });
 
-test('a build in a folder whose token is not compared is invalidated right after the transaction', async () => {
-  const [model, folder] = [new ModelCluster(), 'a/'.repeat(20)];
-  const { writer } = guardOf(model, (request) => {
-    if (model.requests === 1) Array.from(build(model, folder, 'x'));
-    return request();
-  });
-  await writer.send([put(`${folder}1`)]);
-  deepEqual([...model.pairs.keys()], [`${folder}1`]);
+test('a build whose token is not compared is invalidated right after the transaction', async () => {
+  for (const isMember of [true, false])
+    for (const collection of ['a/'.repeat(20), 'user', 'v1/item2'])
+      for (let requestsBefore = 0; requestsBefore < 6; requestsBefore++) {
+        const model = Object.assign(new ModelCluster(), { isMember });
+        const { writer } = guardOf(model, (request) => {
+          if (model.requests === requestsBefore) Array.from(build(model, collection, 'x'));
+          return request();
+        });
+        await writer.send([put(`${collection}1`)]);
+        const isMarked = model.pairs.has(`${tokenOf(collection)}x`);
+        const hasEntry = entriesOf(model, collection, 'x').every((entry) => model.pairs.has(entry));
+        ok(hasEntry || !isMarked, `${collection}, after ${requestsBefore} requests`);
+      }
 });
 
-test('existing keys with long names take one look-up for a batch', async () => {
+test('a failure of the look-up after a transaction does not say that nothing was written', async () => {
+  const model = new ModelCluster();
+  const { writer } = guardOf(model, (request) => {
+    if (model.pairs.has('a/1')) throw EtcdError.of('noLeader');
+    return request();
+  });
+  await rejects(writer.send([put('a/1')]), (cause: EtcdError) => cause.is('outcomeUnknown'));
+});
+
+test('existing keys with long names take one look-up before a batch, and one after it', async () => {
   for (const isMember of [true, false]) {
     const model = Object.assign(new ModelCluster(), { isMember });
     const keys = [1, 2, 3].flatMap((tenant) =>
@@ -153,7 +170,7 @@ test('existing keys with long names take one look-up for a batch', async () => {
     const { writer } = guardOf(model);
     for (const key of keys.sort()) await writer.add(put(key));
     await writer.flush();
-    ok(model.requests <= 2 * Math.ceil(keys.length / 127) + 2, `${model.requests} requests`);
+    ok(model.requests <= 3 * Math.ceil(keys.length / batchKeysMax) + 2, `${model.requests} requests`);
   }
 });
 

@@ -8,7 +8,7 @@
  * - It also refuses where it cannot know, unless the user has said that there is no index. That is so if a key has only
  *   the name of a mark, and if the endpoint does not tell about an index that the user may not read.
  * - A build may begin between the look-up and the transaction. The transaction therefore compares the tokens of its
- *   keys' folders. If it cannot compare them all, the member is asked again afterwards.
+ *   keys' folders. It cannot compare those of all prefixes, so the look-up is repeated afterwards.
  *
  * Deleting a record needs none of this, because a look-up verifies each entry against its record.
  */
@@ -16,6 +16,7 @@ import { type Bytes, equalBytes } from '../../../base/bytes.js';
 import { mayBeRecord } from '../../../base/keys/index-keys.js';
 import type { Init } from '../../../base/message-table.js';
 import type { Caller } from '../../../client/caller.js';
+import { EtcdError } from '../../../client/errors.js';
 import {
   bytesOfChars,
   collectionBytesMax,
@@ -106,8 +107,8 @@ export class IndexGuard {
   /** Sends a transaction whose writes are in `success`. Its response may have further results after those of `txn`. */
   readonly send: SendTxn = async (txn) => {
     const changes = changesIn(txn);
-    const { response, isWatched } = await this.#sendFor(changes, txn, 'denied');
-    if (response.succeeded && !isWatched && this.#finder.asksMember) await this.#invalidate(changes, 'overtaken');
+    const response = await this.#sendFor(changes, txn, 'denied');
+    if (response.succeeded) await this.#invalidateAfter(changes);
     return response;
   };
 
@@ -120,7 +121,7 @@ export class IndexGuard {
       const changes = changesIn({ success: [{ requestPut: request as Init<PutRequest> }] });
       await this.#invalidate(changes, 'denied');
       const response = await caller.call(method, request, options);
-      await this.#invalidate(changes, 'overtaken');
+      await this.#invalidateAfter(changes);
       return response;
     };
     return { call };
@@ -141,6 +142,13 @@ export class IndexGuard {
 
   async #invalidate(changes: readonly KeyChange[], denial: Refusal['reason']): Promise<void> {
     if ((await this.#indexesOf(changes, denial)).length > 0) await this.#sendFor(changes, {}, denial);
+  }
+
+  /** The changes are stored by now, so an error must not tell the tool that nothing was written. */
+  #invalidateAfter(changes: readonly KeyChange[]): Promise<void> {
+    return this.#invalidate(changes, 'overtaken').catch((cause: unknown) => {
+      throw cause instanceof EtcdError ? cause.here({ isOutcomeUnknown: true }) : cause;
+    });
   }
 
   async #sendFor(changes: readonly KeyChange[], txn: Init<TxnRequest>, denial: Refusal['reason']) {
@@ -167,7 +175,7 @@ export class IndexGuard {
         response.succeeded ||
         watched.every(({ tokenRevision }, at) => tokenRevision === (tokens[at]?.modRevision ?? 0))
       )
-        return { response, isWatched: watched.length === indexed.length + folders.length };
+        return response;
       // Only these can have changed the outcome. The next attempt reads which of them are indexes.
       known = new Map(
         watched

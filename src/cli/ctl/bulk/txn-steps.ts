@@ -1,7 +1,16 @@
 /** Runs decisions that are written as generators, which yield transactions and are given their results. */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
-import type { KeyValue, RangeRequest, RequestOp, TxnRequest, TxnResponse } from '../../../gen/api.js';
+import {
+  type Compare,
+  CompareCompareResult,
+  CompareCompareTarget,
+  type KeyValue,
+  type RangeRequest,
+  type RequestOp,
+  type TxnRequest,
+  type TxnResponse,
+} from '../../../gen/api.js';
 
 /** Rejects with the server's error. */
 export type SendTxn = (txn: Init<TxnRequest>) => Promise<TxnResponse>;
@@ -9,6 +18,20 @@ export type SendTxn = (txn: Init<TxnRequest>) => Promise<TxnResponse>;
 /** The errors after which a transaction is known to have changed nothing, and a different one may succeed. */
 export type TxnError = 'tooLarge' | 'leaseEnded';
 export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | TxnError>;
+
+/** A server accepts 128 operations by default. This leaves room for nesting, and for the index guard's comparisons. */
+export const batchKeysMax = 100;
+
+/**
+ * A comparison that always holds. etcd's gRPC proxy overlooks nested writes, and would serve their old values from its
+ * cache for ever, but it drops the keys that the outer transaction compares.
+ */
+export const uncaching = (range: Pick<Init<Compare>, 'key' | 'rangeEnd'>): Init<Compare> => ({
+  ...range,
+  target: CompareCompareTarget.MOD,
+  result: CompareCompareResult.GREATER,
+  modRevision: -1,
+});
 
 export async function runSteps<T>(steps: Steps<T>, send: SendTxn): Promise<T> {
   let step = steps.next();

@@ -6,6 +6,7 @@
 import { type Bytes, equalBytes, text as textOf, utf8 } from '../../../base/bytes.js';
 import { endOfString, InvalidJson, readJson } from '../../../base/text/json-file.js';
 import { protectionOf } from '../bulk/protection.js';
+import { batchKeysMax } from '../bulk/txn-steps.js';
 
 export interface ParsedPair {
   readonly key: Bytes;
@@ -14,8 +15,6 @@ export interface ParsedPair {
   readonly lease: bigint;
 }
 
-/** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
-const operationsMax = 127;
 /** Stays below the default request limit of 1.5 MiB. */
 const batchBytesMax = 1 << 20;
 
@@ -180,9 +179,9 @@ export async function* batchesOf<Pair extends Pick<ParsedPair, 'key' | 'value'>>
   let batch: Pair[] = [];
   let bytes = 0;
   for await (const pair of pairs) {
-    // The key counts twice, because it may also appear in a comparison.
-    const size = 2 * pair.key.length + pair.value.length;
-    const isFull = batch.length === operationsMax || (bytes + size > batchBytesMax && batch.length > 0);
+    // The key may also appear in two comparisons.
+    const size = 3 * pair.key.length + pair.value.length;
+    const isFull = batch.length === batchKeysMax || (bytes + size > batchBytesMax && batch.length > 0);
     if (isFull || batch.some(({ key }) => equalBytes(key, pair.key))) {
       yield batch;
       [batch, bytes] = [[], 0];

@@ -53,7 +53,11 @@ class Model {
     return compare.every(({ result, modRevision: wanted = 0, ...range }) => {
       const found = this.#range(range).map(({ modRevision }) => modRevision);
       return (found.length > 0 ? found : [0]).every((mod) =>
-        result === CompareCompareResult.LESS ? mod < wanted : mod === wanted,
+        result === CompareCompareResult.LESS
+          ? mod < wanted
+          : result === CompareCompareResult.GREATER
+            ? mod > wanted
+            : mod === wanted,
       );
     });
   }

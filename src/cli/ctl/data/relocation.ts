@@ -28,7 +28,7 @@ import {
   type TxnResponse,
 } from '../../../gen/api.js';
 import { lockNameOf, type ProtectedPair, protectionOf } from '../bulk/protection.js';
-import { lookUp, read, type Steps } from '../bulk/txn-steps.js';
+import { batchKeysMax, lookUp, read, type Steps, uncaching } from '../bulk/txn-steps.js';
 
 export interface Relocation {
   readonly kind: 'copy' | 'move';
@@ -84,7 +84,6 @@ const comparesMax = 128;
 export const atomicKeysMax = comparesMax - 2;
 /** Stays below the default request limit of 1.5 MiB. */
 const txnBytesMax = 1_400_000;
-const pageKeysMax = 100;
 const attemptsMax = 20;
 const passesMax = 5;
 
@@ -250,7 +249,7 @@ export class RelocationRun {
     if (first === undefined) return;
     // A dry run sends only the values that could be too large, because even a failed transaction goes into the log.
     const sent = items.map((item) => (bytesOf(item) <= this.#acceptedBytesMax ? withoutValue(item) : item));
-    const result = yield this.#toSend({ success: sent.map((item) => ({ requestTxn: keyTxn(this.#job, item) })) });
+    const result = yield this.#toSend(batchTxn(this.#job, sent));
     if (typeof result !== 'string' && this.#isDry) {
       this.done += writtenCount(items);
       this.#acceptedBytesMax = Math.max(this.#acceptedBytesMax, ...items.map(bytesOf));
@@ -321,6 +320,15 @@ const noPutAfter = (range: Init<Compare>, revision: number): Init<Compare> => ({
 const putsOf = ({ key, source: { value, lease }, isKept }: Item): Init<RequestOp>[] =>
   isKept ? [] : [{ requestPut: { key, value, lease } }];
 
+function batchTxn(job: Relocation, items: readonly Item[]): Init<TxnRequest> {
+  const [first = noBytes, last = noBytes] = [items[0]?.source.key, items.at(-1)?.source.key];
+  const deleted = job.kind === 'move' ? [{ key: first, rangeEnd: endOfKey(last) }] : [];
+  return {
+    compare: [...items.map(({ key }) => ({ key })), ...deleted].map(uncaching),
+    success: items.map((item) => ({ requestTxn: keyTxn(job, item) })),
+  };
+}
+
 function keyTxn({ kind }: Relocation, item: Item): Init<TxnRequest> {
   const { source, key, existing } = item;
   const deletion = kind === 'move' ? [{ requestDeleteRange: { key: source.key } }] : [];
@@ -376,7 +384,7 @@ function* readPage(job: Relocation, { key, limit }: Cursor, indexKeys: IndexKeys
   }));
   const last = more ? kvs.at(-1) : undefined;
   const fitting = Math.floor((items.length * txnBytesMax) / items.reduce((bytes, item) => bytes + bytesOf(item), 1));
-  const next = last && { key: endOfKey(last.key), limit: Math.max(1, Math.min(fitting, 4 * limit, pageKeysMax)) };
+  const next = last && { key: endOfKey(last.key), limit: Math.max(1, Math.min(fitting, 4 * limit, batchKeysMax)) };
   return { items, revision: revisionOf(result), next };
 }
 

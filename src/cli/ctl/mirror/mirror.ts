@@ -60,21 +60,21 @@ export class Mirror {
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
     this.#target = target;
     // The guard reads before it writes, and another run may take over in between. So each request checks the claim.
-    const claimed: Pick<Channel, 'call'> = {
+    const claimed = this.#withRetries({
       call: async (method, request) => {
         await this.#claim?.hold();
         return target.call(method, request, { timeoutMs: 0 });
       },
-    };
+    });
     // The indexes of a collection with a longer prefix lie in the mirrored range, and arrive with their records.
     const guarded = targetPrefix.length > 0 ? invalidatingKnownIndexes(claimed, targetPrefix.length) : claimed;
-    const writes = this.#withRetries({
+    const writes: Pick<Channel, 'call'> = {
       call: async (method, request, options) => {
         const response = await guarded.call(method, request, options);
         this.#writeRevision = (response as { header?: ResponseHeader }).header?.revision ?? 0;
         return response;
       },
-    });
+    };
     const onWritten = (write: Write) => {
       this.total++;
       this.#progress?.wrote(write, this.#writeRevision);

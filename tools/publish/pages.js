@@ -8,7 +8,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { edited } from '../edits.js';
 import { chartName, imageName, repositoryUrl } from '../release/addresses.js';
 import { installCommands, installInstructions } from './instructions.js';
-import { serverPackage } from './npm-names.js';
+import { clientPackage, serverPackage } from './npm-names.js';
 
 /** @type {(command: string) => string} */
 const block = (command) => `\`\`\`sh\n${command}\n`;
@@ -19,7 +19,7 @@ const edits = [
   [
     'README.md',
     /Save this as .* in the clone, .*/,
-    `Run \`npm install ${serverPackage}\`, save this as \`hello.mts\`, and run \`npx tsx hello.mts\`:`,
+    `Run \`npm install ${serverPackage} ${clientPackage}\`, save this as \`hello.mts\`, and run \`node hello.mts\`:`,
   ],
   ['README.zh-CN.md', /项目尚未发布到 npm，/, ''],
   ['docs/how-to/install.md', /Nothing is published yet, so you build/, `${installInstructions}\n\nYou can also build`],

@@ -35,6 +35,7 @@ export const runs = {
       'a put in a batch, on a follower': loads.batch,
     }),
   list: (place) => warmCosts(place, 'single', { 'a put, and a page at an older revision': loads.pinnedPage }),
+  watchers: (place) => warmCosts(place, 'single', { 'a put that reaches 100 watchers': loads.fanOut }),
   compaction: (place) => warmCosts(place, 'single', { 'a compaction that keeps 2,000 pods': loads.compaction }),
   overwrites: (place) =>
     warmCosts(place, 'single', { 'an overwrite, compressed and compacted': loads.overwrites }, 30_000),

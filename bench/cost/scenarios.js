@@ -81,6 +81,18 @@ export const loads = {
       };
     },
   },
+  fanOut: {
+    ...{ turns: 100, warmUp: 1000, requests: 1 },
+    async prepare(cluster) {
+      const watches = Array.from({ length: 100 }, () => cluster.open(Watch.method.watch));
+      for (const watch of watches) await watch.ask({ requestUnion: { case: 'createRequest', value: rangeOf('pods') } });
+      return (turn) =>
+        Promise.all([
+          putBatch(cluster, 'pods', { turn, size: 1, bytes: 256 }),
+          ...watches.map(async (watch) => equal((await watch.next()).events.length, 1)),
+        ]);
+    },
+  },
   get: {
     ...{ turns: 500, warmUp: 4000, requests: 1 },
     async prepare(cluster) {

@@ -8,6 +8,9 @@ const acceptedRises = [
   { scenario: 'a put alone, on the leader', percent: 12 },
   { scenario: 'a put in a batch, on the leader', percent: 40 },
   { scenario: 'a Kubernetes update and its event', percent: 27 },
+  { scenario: 'a put alone, on a follower', percent: 16 },
+  { scenario: 'a put in a batch, on a follower', percent: 60 },
+  { scenario: 'a put that reaches 100 watchers', percent: 8 },
 ].map((rise) => ({
   ...rise,
   since: 'c777e27ea',

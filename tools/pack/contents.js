@@ -10,7 +10,7 @@ import { entriesOf, renamedIn } from './packages.js';
 import { writeTypes } from './types.js';
 
 /** The packages that the dashboard contains. Its build does not list them. */
-const inPage = ['@preact/signals', '@preact/signals-core', 'cborg', 'node-diff3', 'preact', 'uplot'];
+const inPage = ['@preact/signals', '@preact/signals-core', 'cborg', 'diff', 'node-diff3', 'preact', 'uplot'];
 
 /**
  * @param {typeof import('./packages.js').quorate | typeof import('./packages.js').client} wanted

@@ -659,6 +659,7 @@ export const suites = [
       nodeTest('tests/e2e/unattended.test.js'),
       nodeTest('tests/e2e/mirror.test.js'),
       nodeTest('tests/e2e/patterns.test.ts'),
+      nodeTest('tests/e2e/etcd-proxy-cache.test.ts'),
     ],
     needs: ['go', 'script'],
     proves:
@@ -814,6 +815,7 @@ export const suites = [
       nodeTest('tests/browser/changes.test.js'),
       nodeTest('tests/browser/printed-commands.test.js'),
       nodeTest('tests/browser/hard-data.test.js'),
+      nodeTest('tests/browser/leaving.test.js'),
       nodeTest('tests/browser/replicas.test.js'),
       nodeTest('tests/browser/reports.test.ts'),
       nodeTest('tests/e2e/backup/dashboard.test.js'),

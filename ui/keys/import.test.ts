@@ -24,9 +24,8 @@ function importOf(keys: readonly string[], before: (batch: readonly string[]) =>
     planToKeep(keys.map((key) => ({ key: bytesOf(key), value: bytesOf(''), lease: key === 'leased' ? 1n : 0n }))),
     {
       async call<Response>(_: unknown, request: unknown) {
-        const { compare = [], success = [] } = request as Init<TxnRequest>;
-        const compares = compare.length > 0 ? compare : success.flatMap(({ requestTxn }) => requestTxn?.compare ?? []);
-        const batch = compares.map(({ key = new Uint8Array() }) => shownKey(key));
+        const { compare = [] } = request as Init<TxnRequest>;
+        const batch = compare.map(({ key = new Uint8Array() }) => shownKey(key));
         batches.push(batch.length);
         before(batch);
         const results = batch.map((key) => ({ succeeded: !stored.has(key) && stored.add(key).has(key) }));
@@ -51,8 +50,8 @@ test('all keys are put, in transactions that a member accepts', async () => {
   const job = importOf(numbered(300));
   equal(await job.run(), 'Imported 300 of 300 keys.');
   deepEqual(job.stored(), numbered(300));
-  deepEqual(job.batches, [127, 127, 46]);
-  deepEqual(job.progress, ['0 / 300', '127 / 300', '254 / 300']);
+  deepEqual(job.batches, [100, 100, 100]);
+  deepEqual(job.progress, ['0 / 300', '100 / 300', '200 / 300']);
 });
 
 test('an empty file sends nothing', async () => {
@@ -69,12 +68,12 @@ test('keys that exist and keys that had a lease are counted apart', async () => 
 
 test('a stopped import sends no further transaction', async () => {
   const job = importOf(numbered(1000), () => job.stop());
-  equal(await job.run(), 'Stopped. Imported 127 of 1,000 keys.');
-  deepEqual(job.batches, [127]);
+  equal(await job.run(), 'Stopped. Imported 100 of 1,000 keys.');
+  deepEqual(job.batches, [100]);
 });
 
 test('the key that is refused is named, and all before it are put', async () => {
-  for (const at of [0, 1, 126, 127, 199]) {
+  for (const at of [0, 1, 99, 100, 199]) {
     const job = importOf(numbered(200), (batch) => {
       if (batch.includes(`k${at}`)) throw rejected('etcdserver: permission denied');
     });

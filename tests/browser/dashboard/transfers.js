@@ -64,11 +64,11 @@ export const transfers = {
     await putting(1000);
     await page.getByRole('button', { name: 'Stop' }).click();
     goOn();
-    await page.getByText('Stopped. Imported 127 of 1,000 keys.').waitFor();
+    await page.getByText('Stopped. Imported 100 of 1,000 keys.').waitFor();
     await page.getByRole('button', { name: 'Close' }).click();
     await putting(300);
-    await page.getByText('Imported 173 of 300 keys.').waitFor();
-    equal(sent, 4, 'one transaction of 127 keys, then three');
+    await page.getByText('Imported 200 of 300 keys.').waitFor();
+    equal(sent, 4, 'one transaction of 100 keys, then three');
     await end(opened);
   },
 

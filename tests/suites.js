@@ -817,6 +817,8 @@ export const suites = [
       nodeTest('tests/browser/hard-data.test.js'),
       nodeTest('tests/browser/leaving.test.js'),
       nodeTest('tests/browser/replicas.test.js'),
+      nodeTest('tests/browser/member-kinds.test.js'),
+      nodeTest('tests/browser/admin-pages.test.js'),
       nodeTest('tests/browser/reports.test.ts'),
       nodeTest('tests/e2e/backup/dashboard.test.js'),
     ],

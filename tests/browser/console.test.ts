@@ -237,6 +237,8 @@ test('a read-only console reads, and changes nothing', async (t) => {
   for (const line of ['history config/name', 'get config/name --time "0s ago"', 'export config/name'])
     match(await run(line), /ada/);
   match(await run('config get log-level'), /info/);
+  for (const line of ['del config/name --dry-run', 'undo config/ --rev=2 --dry-run', 'downgrade validate 3.6'])
+    doesNotMatch(await run(line), /read-only/, line);
 });
 
 test('a password stays neither on the screen nor in the history', async (t) => {

@@ -168,3 +168,20 @@ onPage('an old version is shown under its own label during an edit', async (give
     equal(await page.getByText('As of revision').count(), 0);
   }
 });
+
+onPage('the pages for operators keep what was chosen', async ({ page, open, go, press }) => {
+  await open('configuration');
+  await page.locator('button[aria-pressed=false]').click();
+  const chosen = await page.locator('button[aria-pressed=true]').textContent();
+  await go('Usage');
+  await page.locator('button.prefix').first().click();
+  const opened = await page.locator('header code').textContent();
+  await go('Live');
+  await press('Explain');
+  await go('Configuration');
+  equal(await page.locator('button[aria-pressed=true]').textContent(), chosen);
+  await go('Usage');
+  await page.locator('header code', { hasText: opened }).waitFor();
+  await go('Live');
+  await page.getByRole('button', { name: 'Hide explanation' }).waitFor();
+});

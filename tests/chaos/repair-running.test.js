@@ -176,7 +176,7 @@ test('a repair that lacks space says so, and goes on when the data has shrunk', 
   await waitFor('the lack of space', async () => (await status())?.failure === 'no space left on device');
   const told = await doctor();
   match(told, /does not have enough disk space to repair its data.*compaction --physical \d+/s);
-  doesNotMatch(told, /Wait|database of \w+ is full/);
+  doesNotMatch(told, /Wait|Out of space/);
 
   await client.delete({ prefix: 'old/' });
   await client.compact((await client.maintenance.status()).revision, { physical: true });

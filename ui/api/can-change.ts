@@ -10,11 +10,14 @@ export const canChange = computed(() => offersChanges.value === true && !isOnLea
 export const isReadOnly = computed(() => offersChanges.value === false && !isOnLearner.value);
 
 const reads =
-  /\/(range|watch|timetolive|leases|list|get|status|hashkv|snapshot|writes|revision-at|authenticate(-locally)?)$/;
+  /\/(range|watch|timetolive|leases|list|get|status|hashkv|snapshot|writes|covering|revision-at|authenticate(-locally)?)$/;
 
 /** Whether a request may change the cluster. A method that is not known to read counts as a change. */
 export function isChange(path: string, body: unknown): boolean {
   if (!path.startsWith('v3/') || reads.test(path)) return false;
-  if (path === 'v3/kv/txn') return /"request_?(put|delete_?range)":/i.test(JSON.stringify(body));
-  return path !== 'v3/maintenance/alarm' || Boolean((body as { action?: unknown }).action);
+  const { action, compare, success } = (body ?? {}) as { action?: unknown; compare?: unknown[]; success?: unknown };
+  // Without comparisons, the failure branch never runs. Dry runs use it to have a write authorized.
+  if (path === 'v3/kv/txn')
+    return /"request_?(put|delete_?range)":/i.test(JSON.stringify(compare?.length ? body : [success]));
+  return !/^v3\/maintenance\/(alarm|downgrade)$/.test(path) || Boolean(action);
 }

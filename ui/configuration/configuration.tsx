@@ -1,6 +1,5 @@
 /** The configuration page: the members' options side by side, each with its source. */
 import { signal } from '@preact/signals';
-import { useState } from 'preact/hooks';
 import type { MemberReports, Setting } from '../../src/http/ui-api/views';
 import { useMemberReports } from '../api/member-reports';
 import { t } from '../app/texts';
@@ -20,10 +19,12 @@ const wordsOf = (text: string): string =>
     .replace(/[-_\s]+/g, ' ')
     .trim();
 
+const showsAll = signal(false);
+
 export function Configuration() {
   const { members = [], refusal } = useMemberReports<Setting>('configuration');
   const text = wordsOf(search.value.trim().replace(/^(ETCD|QUORATE)_|[=:].*/g, ''));
-  const [isAll, setIsAll] = useState(false);
+  const isAll = showsAll.value;
   const reporting = members.filter(({ told }) => told !== null && told.length > 0);
   const rows = rowsOf(reporting).filter(
     ({ flag, about, settings, differs }) =>
@@ -36,10 +37,10 @@ export function Configuration() {
         <h1>{t('Configuration')}</h1>
         <TextInput type="search" aria-label={t('Search options')} placeholder={t('Search options')} text={search} />
         <div class="pair">
-          <button type="button" aria-pressed={!isAll} onClick={() => setIsAll(false)}>
+          <button type="button" aria-pressed={!isAll} onClick={() => (showsAll.value = false)}>
             {t('non-default')}
           </button>
-          <button type="button" aria-pressed={isAll} onClick={() => setIsAll(true)}>
+          <button type="button" aria-pressed={isAll} onClick={() => (showsAll.value = true)}>
             {t('all')}
           </button>
         </div>

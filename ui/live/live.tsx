@@ -1,5 +1,5 @@
 /** The overview page: the verdict, the remedy, the timeline of a write and the charts. */
-import { useState } from 'preact/hooks';
+import { signal } from '@preact/signals';
 import { canManage } from '../api/access';
 import { cluster, connectionLoss, isRemoved, leader } from '../api/cluster';
 import { Logo } from '../app/logo';
@@ -147,8 +147,10 @@ function Notes({ notes, isOpen }: { notes: readonly Note[]; isOpen: boolean }) {
   );
 }
 
+const showsAllChecks = signal(false);
+
 function Checks({ found, isUnhealthy }: { found: readonly Check[]; isUnhealthy: boolean }) {
-  const [all, setAll] = useState(false);
+  const all = showsAllChecks.value;
   const bad = found.filter(({ isBad }) => isBad);
   const shown = isUnhealthy && !all ? bad : found;
   return (
@@ -161,7 +163,7 @@ function Checks({ found, isUnhealthy }: { found: readonly Check[]; isUnhealthy: 
             : t('{bad} of {n} failing', { bad: bad.length, n: found.length })}
         </span>
         {isUnhealthy ? (
-          <button type="button" class="plain" onClick={() => setAll(!all)}>
+          <button type="button" class="plain" onClick={() => (showsAllChecks.value = !all)}>
             {all ? t('Show failing only') : t('Show all')}
           </button>
         ) : (

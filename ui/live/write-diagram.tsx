@@ -2,6 +2,7 @@
  * The timeline of a write: members are lanes, arrows are messages, bars are disk syncs, and the vertical line is the
  * commit. A mask reveals it from left to right as an animation.
  */
+import { signal } from '@preact/signals';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { widthOf } from '../../src/base/text/text-width';
 import { cluster, leader } from '../api/cluster';
@@ -21,6 +22,8 @@ const letterWidth = 6.6;
 /** The width of the caption beside the commit line. */
 const captionWidth = 320;
 
+const showsExplanation = signal(false);
+
 export function WriteDiagram() {
   const box = useRef<HTMLDivElement>(null);
   const [width, setWidth] = useState(800);
@@ -30,7 +33,7 @@ export function WriteDiagram() {
     return () => watcher.disconnect();
   }, []);
   // The diagram is frozen during the animation. The metrics beside it still update every second.
-  const [isExplained, setIsExplained] = useState(false);
+  const isExplained = showsExplanation.value;
   const now = cluster.value === undefined ? undefined : timelineOf(cluster.value, leader.value);
   const [drawn, setDrawn] = useState<Timeline | undefined>(undefined);
   const shown =
@@ -43,7 +46,12 @@ export function WriteDiagram() {
       <div class="head">
         <h2>{t('Timeline of a write')}</h2>
         <span class="quiet grow">{aboutOf(now)}</span>
-        <button type="button" class="plain" aria-expanded={isExplained} onClick={() => setIsExplained(!isExplained)}>
+        <button
+          type="button"
+          class="plain"
+          aria-expanded={isExplained}
+          onClick={() => (showsExplanation.value = !isExplained)}
+        >
           {isExplained ? t('Hide explanation') : t('Explain')}
         </button>
       </div>

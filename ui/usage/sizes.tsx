@@ -1,5 +1,5 @@
 /** Shows the largest prefixes as bars of live data and history. Clicking one opens that prefix. */
-import { useState } from 'preact/hooks';
+import { signal } from '@preact/signals';
 import type { DiskUsage, Sizes } from '../../src/http/ui-api/views';
 import { fetchJson } from '../api/api';
 import { fromBase64, percentEncoded } from '../api/bytes';
@@ -11,9 +11,11 @@ import { Quotas } from './quotas';
 
 const barWidth = 240;
 
+const openedPrefixes = signal<DiskUsage['prefixes']>([]);
+
 /** `showsQuotas` is for a user who may not ask all members, and sees only the quotas of its own prefixes. */
 export function SizesByPrefix({ showsQuotas }: { showsQuotas: boolean }) {
-  const [opened, setOpened] = useState<DiskUsage['prefixes']>([]);
+  const opened = openedPrefixes.value;
   const current = opened.at(-1);
   const under = percentEncoded(fromBase64(current?.prefixBase64 ?? ''));
   const read = async () => ({ ...(await fetchJson<DiskUsage>(`quorate/du?limit=20&under=${under}`)), under });
@@ -26,7 +28,7 @@ export function SizesByPrefix({ showsQuotas }: { showsQuotas: boolean }) {
         <h2>{t('Size by prefix')}</h2>
         {current && <code>{current.prefix}</code>}
         {current && (
-          <button type="button" onClick={() => setOpened(opened.slice(0, -1))}>
+          <button type="button" onClick={() => (openedPrefixes.value = opened.slice(0, -1))}>
             {t('Back')}
           </button>
         )}
@@ -50,7 +52,7 @@ export function SizesByPrefix({ showsQuotas }: { showsQuotas: boolean }) {
               <tr key={row.prefixBase64}>
                 <td>
                   {/[/:]$/.test(row.prefix) && row.prefix !== current?.prefix ? (
-                    <button type="button" class="prefix" onClick={() => setOpened([...opened, row])}>
+                    <button type="button" class="prefix" onClick={() => (openedPrefixes.value = [...opened, row])}>
                       {row.prefix}
                     </button>
                   ) : (

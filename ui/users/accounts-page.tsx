@@ -1,7 +1,7 @@
 /** The users and roles page, with an access check. */
 
 import { signal } from '@preact/signals';
-import { useRef, useState } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import { shellCommand } from '../../src/base/text/shell-word';
 import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
@@ -60,17 +60,23 @@ export function AccountsPage() {
 
 const typedKey = signal('');
 
+const checkedUser = signal('');
+const checkedAccess = signal<'READ' | 'WRITE'>('READ');
+
 function AccessCheck({ found }: { found: Accounts }) {
-  const [chosen, setName] = useState('');
-  const { name = '' } = found.users.find((each) => each.name === chosen) ?? found.users[0] ?? {};
-  const [access, setAccess] = useState<'READ' | 'WRITE'>('READ');
+  const { name = '' } = found.users.find((each) => each.name === checkedUser.value) ?? found.users[0] ?? {};
+  const access = checkedAccess.value;
   const key = typedKey.value;
   const role = roleThatAllows(found, name, access, key);
   return (
     <section class="ask">
       <div class="question">
         <span>{t('Can')}</span>
-        <select aria-label={t('User')} value={name} onChange={(event) => setName(event.currentTarget.value)}>
+        <select
+          aria-label={t('User')}
+          value={name}
+          onChange={(event) => (checkedUser.value = event.currentTarget.value)}
+        >
           {found.users.map((each) => (
             <option key={each.name} value={each.name}>
               {shownName(each.name)}
@@ -80,7 +86,7 @@ function AccessCheck({ found }: { found: Accounts }) {
         <select
           aria-label={t('Access')}
           value={access}
-          onChange={(event) => setAccess(event.currentTarget.value === 'WRITE' ? 'WRITE' : 'READ')}
+          onChange={(event) => (checkedAccess.value = event.currentTarget.value === 'WRITE' ? 'WRITE' : 'READ')}
         >
           <option value="READ">{t('read')}</option>
           <option value="WRITE">{t('write')}</option>

@@ -1,6 +1,13 @@
 /** Converts messages to and from the JSON of the gateway at `/v3/`. */
 import type { FieldKind, Init, Table } from '../../src/base/message-table';
-import { AlarmType, EventEventType, PermissionType, WriteInfoAuthor } from '../../src/gen/api';
+import {
+  AlarmType,
+  CompareCompareResult,
+  CompareCompareTarget,
+  EventEventType,
+  PermissionType,
+  WriteInfoAuthor,
+} from '../../src/gen/api';
 import { fromBase64, toBase64 } from './bytes';
 
 export type Json = { readonly [name: string]: unknown };
@@ -17,7 +24,7 @@ export function jsonOf<T>(table: Table<T>, message: Init<T>): Json {
   return Object.fromEntries(table.fields().map(([name, , , , of]) => [name, own(values[name], of)]));
 }
 
-/** Decodes a gateway response, which uses snake_case names and omits zero values. */
+/** Decodes the gateway's JSON, which uses snake_case names and omits zero values. */
 export function messageIn<T>(table: Table<T>, json: Json): T {
   const values = new Map(Object.entries(json).map(([name, value]) => [camelCase(name), value]));
   const fields = table.fields().map(([name, , kind, label, of]) => {
@@ -32,9 +39,11 @@ export function messageIn<T>(table: Table<T>, json: Json): T {
 
 const camelCase = (name: string): string => name.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 
-/** The enums of responses, which the gateway writes by name. No name has two values. */
+/** The enums of responses and of the pages' own transactions, which the gateway writes by name. No name has two values. */
 const enums: Readonly<Record<string, number>> = {
   ...AlarmType,
+  ...CompareCompareResult,
+  ...CompareCompareTarget,
   ...EventEventType,
   ...PermissionType,
   ...WriteInfoAuthor,
@@ -42,7 +51,7 @@ const enums: Readonly<Record<string, number>> = {
 
 function enumValue(name: string): number {
   const value = enums[name];
-  if (value === undefined) throw new Error(`the response has the unknown value ${name}`);
+  if (value === undefined) throw new Error(`unknown value ${name}`);
   return value;
 }
 

@@ -137,6 +137,8 @@ test('Watch misses nothing while its member restarts, cleanly or not', async (t)
   const [member, other] = cluster.members;
   const page = await open(t, 'watch', member.url);
   await page.getByText('Still watching.').waitFor();
+  // A tab that has never had the cluster's state shows no page while its member is down.
+  await page.waitForFunction(() => /^\p{L}.* · /u.test(document.title));
   for (const signal of ['SIGTERM', 'SIGKILL']) {
     await member.stop(signal);
     await page.getByText('The watch was interrupted.').waitFor();

@@ -126,8 +126,8 @@ function quotaValues(member: MemberState | undefined, revision: number): Values 
 }
 
 /**
- * Chooses how to free space. No metric has the size of the history, so it is estimated from the numbers of revisions
- * and keys. If those are unknown, a compaction comes first, because it deletes no keys.
+ * Chooses how to free space. No metric has the size of the history, and even a few revisions can hold most of the
+ * database. So a compaction comes first wherever one is possible, because it deletes no keys.
  */
 function reclaimValues(member: MemberState | undefined): Values {
   const { database, revision = Infinity, vitals: { compactRevision = 0, autoCompaction = 0 } = {} } = member ?? {};
@@ -135,11 +135,9 @@ function reclaimValues(member: MemberState | undefined): Values {
   const isFragmented = member !== undefined && isNearQuota(member) && inUseShare < thresholds.quotaShare;
   const oldRevisions = member && oldRevisionsOf(member);
   const isCompacted = !isFragmented && compactRevision >= revision;
-  const hasFewRevisions = !isFragmented && !isCompacted && oldRevisions === 0;
-  const isLiveData = isCompacted || hasFewRevisions;
-  const compacts = !isFragmented && !isLiveData;
-  const hasHistory = compacts && oldRevisions !== undefined;
-  const facts = { isFragmented, isCompacted, hasFewRevisions, isLiveData, compacts, hasHistory };
+  const compacts = !isFragmented && !isCompacted;
+  const hasHistory = compacts && (oldRevisions ?? 0) > 0;
+  const facts = { isFragmented, isCompacted, compacts, hasHistory, mayLackHistory: compacts && oldRevisions === 0 };
   const conditions = { ...facts, defragments: !isCompacted, mayAutoCompact: compacts && autoCompaction === 0 };
   return Object.fromEntries(Object.entries(conditions).map(([name, holds]) => [name, Number(holds)]));
 }

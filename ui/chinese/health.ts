@@ -574,8 +574,7 @@ export const healthTexts = {
     '请在所有成员上调高 --quota-backend-bytes，或删除不再需要的键。',
   'Compacting the history frees space.': '压缩历史可以释放空间。',
   'There is no history to compact.': '没有可压缩的历史。',
-  'It has few revisions for its keys, so compacting alone may free nothing.':
-    '相对于键的数量，修订版本很少，仅靠压缩可能无法释放空间。',
+  'To see how much of that is history, run quoratectl du.': '运行 quoratectl du 可查看其中有多少是历史。',
   'Defragmenting frees space.': '碎片整理可以释放空间。',
   'The database of {name} is using {sizeBytes} of {quotaBytes}.':
     '{name} 的数据库已用 {sizeBytes}，配额为 {quotaBytes}。',

@@ -109,7 +109,7 @@ test('advice about space follows from what is full', () => {
     forPages(scenario, (found) => {
       checkClaims(scenario, reportOf(found));
       checkSpaceClaims(scenario, reportOf(found));
-      if (scenario.cause !== 'history')
+      if (!['history', 'fewRevisions'].includes(scenario.cause))
         doesNotMatch(JSON.stringify(found.remedy ?? ''), /from old revisions|auto-compaction/);
     });
 });

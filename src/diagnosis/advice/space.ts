@@ -12,15 +12,10 @@ const freeDiskSteps = [
 ] as const;
 /** The steps and sentences for a database near its quota. `reclaimValues` in `../space.ts` chooses among them. */
 const freeSpaceSteps = [
-  { needs: 'isLiveData', text: 'Raise --quota-backend-bytes on all members, or delete keys that you no longer need.' },
+  { needs: 'isCompacted', text: 'Raise --quota-backend-bytes on all members, or delete keys that you no longer need.' },
   {
     needs: 'isCompacted',
     text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to.',
-  },
-  {
-    needs: 'hasFewRevisions',
-    text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to. Then compact:',
-    command: 'quoratectl compaction {revision}',
   },
   { needs: 'compacts', text: 'Compact the history:', command: 'quoratectl compaction {revision}' },
   { needs: 'defragments', text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
@@ -32,7 +27,7 @@ const freeSpaceSteps = [
 const whatFreesSpace = [
   { needs: 'hasHistory', text: 'Compacting the history frees space.' },
   { needs: 'isCompacted', text: 'There is no history to compact.' },
-  { needs: 'hasFewRevisions', text: 'It has few revisions for its keys, so compacting alone may free nothing.' },
+  { needs: 'mayLackHistory', text: 'To see how much of that is history, run quoratectl du.' },
   { needs: 'isFragmented', text: 'Defragmenting frees space.' },
 ] as const;
 const usage = { needs: 'quotaBytes', text: 'The database of {name} is using {sizeBytes} of {quotaBytes}.' } as const;

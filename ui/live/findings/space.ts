@@ -35,7 +35,7 @@ function spaceUsed({ sizeBytes, quotaBytes }: Values): Headline['keyMetric'] {
 
 function freeing(values: Values): Omit<Headline, 'severity' | 'short'> {
   const keyMetric = spaceUsed(values);
-  if (values.isLiveData) return { keyMetric, todo: t('Raise the quota, or delete keys') };
+  if (values.isCompacted) return { keyMetric, todo: t('Raise the quota, or delete keys') };
   return {
     keyMetric,
     todo: t(values.isFragmented ? 'Reclaim disk space' : 'Reclaim space from old revisions'),

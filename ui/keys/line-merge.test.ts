@@ -157,3 +157,10 @@ test('a nested field is not set twice, and a line that one side moved and the ot
   equal(mergeLines('s:\n a: 1\n b: 2', 's:\n x: 1\n a: 1\n b: 2', 's:\n a: 1\n b: 2\n x: 2'), undefined);
   equal(mergeLines('a\nb\nc\nd', 'b\nc\nd\na', 'b\nc\nd'), undefined);
 });
+
+test('an item that one side removed does not return because the other made it look like the next', () => {
+  const item = (image: number, name: string) => `  - image: app:${image}\n    name: ${name}\n`;
+  const list = (...items: string[]) => `containers:\n${items.join('')}`;
+  const web = item(2, 'web');
+  equal(mergeLines(list(item(1, 'legacy'), web), list(web), list(item(2, 'legacy'), web)), undefined);
+});

@@ -134,14 +134,18 @@ function repeatsField(result: Lines, own: Lines, other: Lines): boolean {
   return result.some((line) => isNamed(line) && inResult(line) > Math.max(inOwn(line), inOther(line)));
 }
 
-/** Whether the result has a line that one side has removed, because the other side has moved it. */
+/** Whether the result has a line that one side has removed, because the other side has moved it or changed its heading. */
 function revivesLine(result: Lines, old: Lines, sides: readonly Lines[]): boolean {
-  const [inOld, inSides] = [countsOf(old, 'id'), sides.map((side) => countsOf(side, 'id'))];
-  return result.some((line) => hasText(line) && inOld(line) > 0 && inSides.some((inSide) => inSide(line) === 0));
+  const [inResult, inOld] = [countsOf(result, 'text'), countsOf(old, 'text')];
+  const inSides = sides.map((side) => countsOf(side, 'text'));
+  return result.filter(hasText).some((line) => {
+    const counts = inSides.map((inSide) => inSide(line));
+    return Math.max(...counts) <= inOld(line) && inResult(line) > Math.min(...counts);
+  });
 }
 
 /** Returns a function that counts the lines that are like a given one. */
-function countsOf(lines: Lines, like: 'id' | 'field'): (line: Line) => number {
+function countsOf(lines: Lines, like: 'id' | 'field' | 'text'): (line: Line) => number {
   const counts = new Map<string, number>();
   for (const line of lines) counts.set(line[like], (counts.get(line[like]) ?? 0) + 1);
   return (line) => counts.get(line[like]) ?? 0;

@@ -784,3 +784,20 @@ onPage('Defragment says what it did', async ({ page, dialog, open, sees, look })
   await sees(/^Defragmented\. The database had [\d.]+ [KM]iB, and now has [\d.]+ [KM]iB\.$/);
   await look('defragment');
 });
+
+onPage('a rename whose look-up of indexes fails after the write does not deny that write', async (given) => {
+  const { page, dialog, open, press, sees } = given;
+  await client.put('lookup/from/a', '{}');
+  await open('keys');
+  await press('Copy or rename…');
+  await dialog.getByLabel('Action').selectOption('move');
+  await type(dialog.getByLabel('Source'), 'lookup/from/');
+  await type(dialog.getByLabel('Destination'), 'lookup/to/');
+  await press('Preview');
+  await sees('Keys: 1,');
+  await page.route('**/v3/indexes/covering', async (route) =>
+    (await countIn('lookup/to')) === 0 ? route.continue() : route.fulfill({ status: 200, body: '{' }),
+  );
+  await press('Rename');
+  await sees('The last transaction may also have been applied.');
+});

@@ -9,6 +9,9 @@ export class LearnerRejection extends ApiError {}
 /** The member did not respond to a read, such as the one that precedes each change. */
 export class NoChange extends Error {}
 
+/** A write was applied, and a request that belongs to it has failed. */
+export class LateFailure extends Error {}
+
 /** Whether a write that failed may have taken effect. The write that fills the quota is stored, and fails. */
 export function mayHaveApplied(cause: unknown): boolean {
   if (!(cause instanceof ApiError)) return !(cause instanceof NoChange);

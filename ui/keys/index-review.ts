@@ -5,6 +5,7 @@ import type { SendTxn } from '../../src/cli/ctl/bulk/txn-steps';
 import { CoveringRequest, CoveringResponse } from '../../src/gen/api';
 import { fetchJson, paced } from '../api/api';
 import { shownKey } from '../api/bytes';
+import { errorMessage, LateFailure } from '../api/errors';
 import { type Json, jsonOf, messageIn } from '../api/gateway-json';
 import { t } from '../app/texts';
 import { shortList } from './protected-keys';
@@ -20,7 +21,9 @@ const refusalTexts = {
 const errorOf = ({ reason, collection, key }: Refusal) =>
   new Error(t(refusalTexts[reason], { name: shownKey(collection), key: shownKey(key) }));
 
-export const guardWith = (calls: IndexCalls): IndexGuard => new IndexGuard(calls, { errorOf });
+const lateErrorOf = (cause: unknown) => new LateFailure(errorMessage(cause), { cause });
+
+export const guardWith = (calls: IndexCalls): IndexGuard => new IndexGuard(calls, { errorOf, lateErrorOf });
 
 /** Returns a guard whose look-ups wait out rate limits until the user stops the job. */
 export function guardOf(txn: SendTxn, stopped = new AbortController().signal): IndexGuard {

@@ -14,7 +14,7 @@ import {
   validateRelocation,
 } from '../../src/cli/ctl/data/relocation';
 import { shownKey, typedKey } from '../api/bytes';
-import { errorMessage, mayHaveApplied } from '../api/errors';
+import { errorMessage, LateFailure, mayHaveApplied } from '../api/errors';
 import { replaceRoute, route } from '../app/route';
 import { t } from '../app/texts';
 import type { Operation, Review } from '../components/action';
@@ -120,7 +120,8 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
   // The user has agreed to one transaction if the plan promised that.
   const outcome = await runSteps(run.steps(plan.fitsOneTxn), guardOf(sendTracked, stopped).send).catch(
     (cause: unknown) => {
-      if (!stopped.aborted) throw new Error(`${errorMessage(cause)}. ${account()}`);
+      isUncertain ||= cause instanceof LateFailure;
+      if (!stopped.aborted) throw new Error(`${errorMessage(cause).replace(/[.。]$/, '')}. ${account()}`);
     },
   );
   if (outcome === undefined) return `${t('Stopped.')} ${account()}`;

@@ -59,6 +59,8 @@ export interface Refusal {
 export interface GuardOptions {
   /** Returns the error that the guard throws. */
   readonly errorOf: (refusal: Refusal) => Error;
+  /** Returns the error for a failure after a write, where the calls do not reject with an `EtcdError`. */
+  readonly lateErrorOf?: (cause: unknown) => Error;
   readonly assumesNoIndex?: boolean | undefined;
   /** Collections with a longer prefix are ignored. */
   readonly prefixBytesMax?: number | undefined;
@@ -147,7 +149,8 @@ export class IndexGuard {
   /** The changes are stored by now, so an error must not tell the tool that nothing was written. */
   #invalidateAfter(changes: readonly KeyChange[]): Promise<void> {
     return this.#invalidate(changes, 'overtaken').catch((cause: unknown) => {
-      throw cause instanceof EtcdError ? cause.here({ isOutcomeUnknown: true }) : cause;
+      if (cause instanceof EtcdError) throw cause.here({ isOutcomeUnknown: true });
+      throw this.#options.lateErrorOf?.(cause) ?? cause;
     });
   }
 

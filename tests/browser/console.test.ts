@@ -292,3 +292,15 @@ test('an undo that is stopped says how far it got', async (t) => {
   match(await paste(page, 'undo a --rev=2 --yes'), /Undid 1 of 1 key.\nTo undo this, run: .*--rev=3.*Stopped/s);
   equal(await get('a'), '1');
 });
+
+test('a command that prints line by line does not draw the transcript for each', async (t) => {
+  const member = await startMember(t);
+  const client = member.connect();
+  await Promise.all(Array.from({ length: 400 }, (_, at) => client.put(`h/${at}`, '1')));
+  const page = await openConsole(t, member);
+  const devtools = await page.context().newCDPSession(page);
+  await devtools.send('Performance.enable');
+  match(await paste(page, 'history --prefix h/'), /h\/399/);
+  const layouts = (await devtools.send('Performance.getMetrics')).metrics.find(({ name }) => name === 'LayoutCount');
+  ok(Number(layouts?.value) < 200, `${layouts?.value} layouts`);
+});

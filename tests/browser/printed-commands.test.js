@@ -185,6 +185,10 @@ test('members', async (t) => {
   match(await runDialog('Make b the leader…', 'move-leader'), /transferred/);
 });
 
+test("the console's help", async () => {
+  match(await run('quoratectl options'), /--endpoints/);
+});
+
 test('no command in the source of the pages is left out', () => {
   const sources = readdirSync(join(root, 'ui'), { recursive: true })
     .filter((name) => /\.tsx?$/.test(name) && !/\.test\.|chinese/.test(name))

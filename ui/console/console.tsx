@@ -9,6 +9,7 @@ import { whole } from '../components/format';
 /** The transcript is truncated to this length, to keep the page responsive. */
 const lettersMax = 200_000;
 const rowsMax = 8;
+const drawIntervalMs = 100;
 
 /** The console's input and output. It survives navigation. */
 const transcript = signal('');
@@ -16,15 +17,28 @@ const isCut = signal(false);
 const typing = signal('');
 const typedLines: string[] = [];
 
-const print = (text: string): void => {
-  isCut.value ||= transcript.value.length + text.length > lettersMax;
-  transcript.value = (transcript.value + text).slice(-lettersMax);
-};
+/** Output that is not drawn yet. Drawing lays out the whole transcript, which is too slow to do for each line. */
+let pending = '';
+
+function print(text: string): void {
+  if (pending === '') setTimeout(draw, drawIntervalMs);
+  pending += text;
+}
+
+function draw(): void {
+  const text = transcript.value + pending;
+  pending = '';
+  isCut.value ||= text.length > lettersMax;
+  transcript.value = text.slice(-lettersMax);
+}
 
 /** Aborts the running commands. */
 const stopping = signal<AbortController | undefined>(undefined);
 
-const echo = (command: string): void => print(`${transcript.value === '' ? '' : '\n'}$ quoratectl ${command}\n`);
+function echo(command: string): void {
+  print(`${transcript.value === '' && pending === '' ? '' : '\n'}$ quoratectl ${command}\n`);
+  draw();
+}
 
 async function start(typed: string): Promise<void> {
   stopping.value = new AbortController();
@@ -37,6 +51,7 @@ async function start(typed: string): Promise<void> {
     print(`${errorMessage(cause)}\n`);
     typing.value ||= typed;
   }
+  draw();
   stopping.value = undefined;
 }
 

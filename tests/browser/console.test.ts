@@ -14,7 +14,7 @@ import { createCluster } from '../harness/cluster.js';
 import { freePort, type Member, startMember } from '../harness/member.js';
 import { defer } from '../harness/scope.js';
 import { waitFor } from '../harness/wait.js';
-import { asAda, asRoot, besideLearner, type Comparison, onLearner, withoutLogin } from './console/comparisons.ts';
+import { asAda, asRoot, besideLearner, type Comparison, withoutLogin } from './console/comparisons.ts';
 import { consoleOf, inputOf, paste, shellAt, type Terminal, transcriptOf } from './console/terminals.ts';
 import { clientOf } from './dashboard/cluster.js';
 import { logIn } from './dashboard/visitor.js';
@@ -169,7 +169,7 @@ test('the console and quoratectl print the same', async (t) => {
   await t.test('as root', async () => compare(asRoot, await sidesOf('root'), { revision: header.revision }));
 });
 
-test('on a learner and beside one, they print the same, and the console changes no setting of only one member', async (t) => {
+test('beside a learner, they print the same, and the console changes no setting of only one member', async (t) => {
   const cluster = await createCluster(t, { programs: ['quorate', 'quorate'], flags: ['--ui=on'] });
   const [learner] = cluster.members.splice(1) as [Member];
   await cluster.boot();
@@ -183,7 +183,16 @@ test('on a learner and beside one, they print the same, and the console changes 
     { member, run: shellAt(`--endpoints=${member.endpoint}`) },
   ];
   await waitFor('the learner', async () => (await ask('cluster/member/list', {})).members.every(({ name }) => name));
-  await t.test('on it', async () => compare(onLearner, await sidesAt(learner)));
+  // A learner's page links to a voter's console, so only the shell can ask it.
+  await t.test('on it', async () => {
+    const shell = shellAt(`--endpoints=${learner.endpoint}`);
+    for (const line of ['get a', "get --glob '*'"]) match(await shell(`${line} --consistency=s`), /^1$/m, line);
+    for (const line of [
+      ...['get a', "get --glob '*'", 'get a --time "0s ago" --consistency=s', 'history a', 'undo a --rev=1'],
+      ...['config get', 'config set log-level=warn'],
+    ])
+      match(await shell(line), /Hint: the endpoint is a learner/, line);
+  });
   const sides = await sidesAt(voter);
   await t.test('beside it', () => compare(besideLearner, sides));
   match(await sides[0].run('config set log-level=warn'), /^Error: .* other members .* Use quoratectl in a shell/);

@@ -203,18 +203,6 @@ export const asRoot = [
   same('undo config/name --rev={revision} --by=ada --yes', 'Undid 1 of 1'),
 ];
 
-export const onLearner = [
-  same('get a --consistency=s', '1'),
-  same("get --glob '*' --consistency=s", '1'),
-  same('get a', 'Hint: the endpoint is a learner'),
-  same("get --glob '*'", 'Hint: the endpoint is a learner'),
-  same('get a --time "0s ago" --consistency=s', 'Hint: the endpoint is a learner'),
-  same('history a', 'Hint: the endpoint is a learner'),
-  same('undo a --rev=1', 'Hint: the endpoint is a learner'),
-  same('config get', 'Hint: the endpoint is a learner'),
-  same('config set log-level=warn', 'Hint: the endpoint is a learner'),
-];
-
 export const besideLearner = [
   same('config get log-level name', 'm2'),
   same('clients', 'BUSIEST METHODS', /^m[12] .*\n| +/gm),

@@ -1,5 +1,5 @@
 // Proves: when two changes of a text are merged, a line that only one side changed stays, and stays in its section.
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, doesNotMatch, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../src/base/fixtures/seeds';
 import type { Random } from '../../src/base/random';
@@ -164,3 +164,26 @@ test('an item that one side removed does not return because the other made it lo
   const web = item(2, 'web');
   equal(mergeLines(list(item(1, 'legacy'), web), list(web), list(item(2, 'legacy'), web)), undefined);
 });
+
+test('a line that one side removed does not return because the other moved it, and added its like elsewhere', () => {
+  const items = (names: string) => names.replace(/(\w+) ?/g, '  - $1\n');
+  const lists = (admins: string, readers: string) => `admins:\n${items(admins)}readers:\n${items(readers)}`;
+  equal(mergeLines(lists('eve ann bob', 'cy'), lists('ann bob', 'cy'), lists('ann bob eve', 'cy eve')), undefined);
+});
+
+const sortedKeys: Format = (name, fields) => `- ${[...fields, `name: ${name}`].join('\n  ')}\n`;
+
+for (const [name, format] of Object.entries({ ...nested, sortedKeys }))
+  test(`${name}: a removed section returns only by a choice, whatever the other side did to it`, () => {
+    forSeeds(300, (random) => {
+      const base: Sections = Array.from({ length: 2 + random.below(3) }, (_, at) => [`s${at}`, someFields(random)]);
+      const at = random.below(base.length);
+      const rest = base.toSpliced(at, 1);
+      const edited = someEdit(random, ['set', 'add field', 'remove field'])(`s${at}`, base[at]?.[1] ?? new Map());
+      const theirs = random.oneIn(2) ? base.toSpliced(at, 1, ...edited) : [...rest, ...base.slice(at, at + 1)];
+      const withRevision = (sections: Sections, n: number) => `rev: ${n}\nkind: list\n${textOf(sections, format)}`;
+      // With 1, the revision is no conflict.
+      const merge = mergeLines(withRevision(base, 1), withRevision(rest, 2), withRevision(theirs, random.pick([1, 3])));
+      doesNotMatch(merge?.text(new Set()) ?? '', new RegExp(`\\bs${at}\\b`));
+    });
+  });

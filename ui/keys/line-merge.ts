@@ -3,6 +3,8 @@
  *
  * A plain diff may match a line such as `tls: true` with its twin in another section, and so move a change there. Here,
  * lines match only if their headings do too. Where that does not tell lines apart, nothing is merged.
+ *
+ * A line that one side has removed returns only if the user chooses it in a conflict.
  */
 import { diff3Merge, diffIndices } from 'node-diff3';
 import type { Conflict, Merge } from './merge';
@@ -48,7 +50,8 @@ export function mergeLines(base: string, mine: string, theirs: string): Merge | 
   const keepsSections = (lines: Lines) => read(textOf(lines) ?? '').every(({ id }, at) => id === (lines[at]?.id ?? id));
   if (![allMine, allTheirs].every((lines) => keepsSections(lines) && !repeatsField(lines, own, other)))
     return undefined;
-  if (conflicts.length === 0 && revivesLine(allMine, old, [own, other])) return undefined;
+  const agreed = parts.flatMap((part) => (part.name === undefined ? part.mine : []));
+  if ((['id', 'text'] as const).some((like) => revivesLine(agreed, old, [own, other], like))) return undefined;
   return { conflicts, text: (fromThem) => textOf(joined(fromThem)) ?? '' };
 }
 
@@ -135,9 +138,9 @@ function repeatsField(result: Lines, own: Lines, other: Lines): boolean {
 }
 
 /** Whether the result has a line that one side has removed, because the other side has moved it or changed its heading. */
-function revivesLine(result: Lines, old: Lines, sides: readonly Lines[]): boolean {
-  const [inResult, inOld] = [countsOf(result, 'text'), countsOf(old, 'text')];
-  const inSides = sides.map((side) => countsOf(side, 'text'));
+function revivesLine(result: Lines, old: Lines, sides: readonly Lines[], like: 'id' | 'text'): boolean {
+  const [inResult, inOld] = [countsOf(result, like), countsOf(old, like)];
+  const inSides = sides.map((side) => countsOf(side, like));
   return result.filter(hasText).some((line) => {
     const counts = inSides.map((inSide) => inSide(line));
     return Math.max(...counts) <= inOld(line) && inResult(line) > Math.min(...counts);

@@ -3,6 +3,7 @@
 import type { Bytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/text/count-text.js';
 import { visibleText } from '../../../base/text/visible-text.js';
+import { EtcdError } from '../../../client/errors.js';
 import { type KeyValue, kvService } from '../../../gen/api.js';
 import { smallWriteBytesMax } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';
@@ -127,7 +128,9 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     signal.throwIfAborted();
     return cluster.call(kvService.txn, txn);
   }).catch((cause: unknown) => {
-    const note = `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`;
+    const isUncertain = cause instanceof EtcdError && cause.is('outcomeUnknown');
+    const caveat = isUncertain ? ' The last transaction may also have been applied.' : '';
+    const note = `It stopped after at least ${countText(run.done, 'key')}.${caveat} It is safe to run it again.`;
     throw withNote(cause, isDry ? 'Nothing was changed.' : note);
   });
   if (outcome.kind === 'rejected') throw failure(`${rejectionTexts[outcome.reason]}. Nothing was changed.`);

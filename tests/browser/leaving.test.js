@@ -185,3 +185,18 @@ onPage('the pages for operators keep what was chosen', async ({ page, open, go, 
   await go('Live');
   await page.getByRole('button', { name: 'Hide explanation' }).waitFor();
 });
+
+onPage("a new key's text survives beside the value that it has collided with", async (given) => {
+  const { page, editor, open, go, press } = given;
+  await client.put('collision', 'theirs');
+  await open('keys');
+  await press('New key…');
+  await type(page.getByLabel('New key'), 'collision');
+  await type(editor, 'mine');
+  await press('Create key');
+  await press('Edit their value');
+  await go('Members');
+  await page.goBack();
+  await page.locator('.theirs', { hasText: /Your version.*mine/ }).waitFor();
+  await press('Cancel');
+});

@@ -124,6 +124,7 @@ export const healthTexts = {
     '各项时间分别取中位数，因此竖线可能出现在多数条形结束之前。',
   'Fix in the dashboard': '在这里执行',
   '{name} runs etcd, which does not report latency': '{name} 运行的是 etcd，不提供此数据',
+  'the leader is not responding': '领导者没有响应',
   'the leader runs etcd, which does not report timings': '领导者运行的是 etcd，不提供耗时',
   'Runs etcd': '运行 etcd',
   'All members are responding.': '所有成员均有应答。',

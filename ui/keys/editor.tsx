@@ -42,9 +42,9 @@ function firstDraft(id: string, newest: Version | undefined, folder: string): Dr
     return (
       begun ?? { name: id, text: editable(storedText(newest)), typing: noTyping, source: id, version: newest, writer }
     );
-  const { name = folder, text = '', typing = noTyping, source } = begun ?? {};
+  const { name = folder, text = '', typing = noTyping, source, earlier } = begun ?? {};
   // A draft of a new key must not reopen as an edit of the key that it once collided with.
-  return { name, text, typing, source, version: undefined, writer };
+  return { name, text, typing, source, version: undefined, writer, ...(earlier !== undefined && { earlier }) };
 }
 
 export function Editor({ version: newest, folder = '', onSaved, onClose }: EditorProps) {

@@ -100,8 +100,9 @@ export function WriteDiagram() {
 
 const yOf = (lane: number): number => firstLane + lane * pitch;
 
-function aboutOf({ committedMs, ageSeconds, leaderAt, isMeasured }: Timeline): string {
+function aboutOf({ lanes, committedMs, ageSeconds, leaderAt, isMeasured }: Timeline): string {
   if (leaderAt < 0) return t('The cluster cannot accept writes without a leader.');
+  if (lanes[leaderAt]?.as === 'gone') return t('the leader is not responding');
   if (!isMeasured) return t('the leader runs etcd, which does not report timings');
   if (committedMs === undefined) return t('no writes in the last 10 min');
   return ageSeconds > 2 ? t('last write, {ago} ago', { ago: duration(ageSeconds) }) : t('median over the last second');

@@ -55,13 +55,13 @@ export const troubles = {
     const page = await pageOf(given, (leader + 2) % 3);
     const said = await page.evaluateHandle(() => {
       const texts = [];
-      const note = () => texts.push(document.querySelector('.verdict').textContent);
+      const note = () => texts.push(document.querySelector('main').textContent);
       new MutationObserver(note).observe(document.body, { subtree: true, childList: true, characterData: true });
       return texts;
     });
     await Promise.all(killed.map((i) => troubled.kill(i)));
     await told(page, 'cannot reach any other member.', 'Open its dashboard:');
-    doesNotMatch((await said.jsonValue()).join(), /1 of 3 voting members/);
+    doesNotMatch((await said.jsonValue()).join(), /1 of 3 voting members|runs etcd/);
     for (const i of killed) await troubled.start(i);
     await page.getByRole('heading', { name: /^Healthy/ }).waitFor();
     await closePage(page);

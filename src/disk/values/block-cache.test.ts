@@ -68,3 +68,34 @@ for (const kind of ['plain', 'compressed']) {
     await values.close();
   });
 }
+
+/** Stores values of 3 KB, which share their blocks, and returns a function that reads them and counts the loads. */
+async function mediumValues(t: TestContext, count: number) {
+  const values = openStoredValues(newFolder(), { onFatal, cacheBytes });
+  t.after(() => values.close());
+  const contentOf = (main: number) => utf8(`${main} `.repeat(1500).slice(0, 3000));
+  const mains = Array.from({ length: count }, (_, at) => at + 1);
+  for (const main of mains) values.append(main, 0, false, contentOf(main));
+  await committed(values);
+  const random = new Random(1);
+  return () => {
+    const unpack = t.mock.method(Zstd.prototype, 'unpack');
+    for (const main of random.shuffle(mains)) ok(equalBytes(values.get(main, 0) ?? noBytes, contentOf(main)));
+    const count = unpack.mock.callCount();
+    unpack.mock.restore();
+    return count;
+  };
+}
+
+test('values of a few KB that are read again and again are not unpacked each time', async (t) => {
+  const readAll = await mediumValues(t, 400);
+  ok(readAll() > 0);
+  for (let round = 0; round < 4; round++) readAll();
+  equal(readAll(), 0);
+});
+
+test('a list of such values, far larger than the cache, unpacks few that it does not need', async (t) => {
+  const count = (8 * cacheBytes) / 3000;
+  const unpacked = (await mediumValues(t, count))();
+  ok(unpacked < 1.05 * count, `${unpacked} for ${count} values`);
+});

@@ -3,8 +3,8 @@
  * takes only its own length, and a new one overwrites the oldest. A direct-mapped table finds them.
  *
  * A block above `blockBytesMax` stays in the buffer that it was read into, because most are read only once. It enters
- * the ring if it has a single value and is loaded again soon. That happens when several large responses take turns, and
- * each would otherwise load its whole value for every part that it sends.
+ * the ring if it is loaded again soon. That happens to keys that are read often, and when several large responses take
+ * turns, each of which would otherwise load its whole value for every part that it sends.
  */
 
 import { type ByteView, byteView } from '../../base/byte-view.js';
@@ -108,13 +108,14 @@ export class BlockCache {
   }
 
   /**
-   * Whether to cache a large block that the slot at `at` has seen before. It must have a single row, and have been
-   * loaded so recently that it would still be in the ring if it had been cached then.
+   * Whether to cache a large block that the slot at `at` has seen before. It must have been loaded so recently that it
+   * would still be in the ring if it had been cached then. With several rows it must be more recent still, because a list
+   * loads such a block once for each row, and would unpack the others in vain.
    */
   #isWorthCaching(at: number, block: Block, rows: number): boolean {
-    if (rows !== 1) return false;
     const ageBytes = this.#largeBytes - (this.#table[at + slot.position] as number);
-    const wasLoadedRecently = this.#table[at + slot.length] === 0 && ageBytes <= this.#ringBytes;
+    const ageBytesMax = rows === 1 ? this.#ringBytes : this.#ringBytes / 8;
+    const wasLoadedRecently = this.#table[at + slot.length] === 0 && ageBytes <= ageBytesMax;
     return wasLoadedRecently && block.end <= this.#arenaBytes;
   }
 
@@ -129,7 +130,7 @@ export class BlockCache {
   #append(block: Block): number {
     const { bytes, end } = block;
     // A large value is unpacked only when it is read. Do that now, because the ring holds only unpacked bytes.
-    if (block.hasPackedValues) block.value();
+    if (block.hasPackedValues) for (; block.hasRow; block.next()) block.value();
     const freeBytes = this.#arenaBytes - this.#startOf(this.#head);
     const position = end > freeBytes ? this.#head + freeBytes : this.#head;
     this.#arenaAt(position).bytes.set(bytes.subarray(0, end), this.#startOf(position));
